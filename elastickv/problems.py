@@ -1,7 +1,7 @@
 """The codes of problems, warnings and errors.
 
 The text of a message is for people, and may change. Programs decide by its code, which keeps its meaning in all later
-releases. `admin.catalog` explains each code, and `legacy_messages` finds the codes for releases that send none.
+releases. `admin.catalog` explains each code.
 """
 
 from __future__ import annotations

@@ -93,7 +93,7 @@ def test_version(argument: str) -> None:
         (["access-key", "set", "a", "--permission=all"], "--permission: must be one of read, write, admin"),
         (["access-key", "set", "a", "--secretFile=/dev/null"], "--secretFile: the file contains no secret"),
         (
-            ["export", "out.rdb", "--redisPassFile=nope"],
+            ["export", "out.rdb", "--redisRequirePassFile=nope"],
             '"***" for --redisRequirePassFile: the file cannot be read: No',
         ),
         (["member", "join"], 'unexpected argument "join"; the actions of member are'),

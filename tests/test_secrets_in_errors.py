@@ -151,7 +151,7 @@ def files_with_secrets(closed, directory):
     yield [*node, "--tlsKeyFile"]
     yield ["status", "--address", closed, "--tlsCaFile=/dev/null", "--tlsCertFile=/dev/null", "--tlsKeyFile"]
     yield ["access-key", "set", "shop", "--address", closed, "--secretFile"]
-    yield ["export", directory / "file", "--redisAddress", closed, "--redisPassFile"]
+    yield ["export", directory / "file", "--redisAddress", closed, "--redisRequirePassFile"]
     for tool, role in (("import", "source"), ("compare", "target")):
         yield [tool, f"redis://{closed}", f"--{role}PassFile"]
         yield [tool, f"rediss://{closed}", f"--{role}TlsCertFile=/dev/null", f"--{role}TlsKeyFile"]

@@ -5,12 +5,11 @@ from __future__ import annotations
 import hmac
 from collections.abc import Iterator
 from functools import lru_cache
-from typing import Any, TypedDict, TypeVar, cast
+from typing import Any, TypedDict, TypeVar
 
 import grpc
 from google.protobuf.message import Message
 
-from elastickv import legacy_messages
 from elastickv.config import TlsClientSettings
 from elastickv.observability.status import Facts, from_stats
 from elastickv.pb import raftadmin_pb2 as pb
@@ -62,7 +61,7 @@ class Report(Facts, total=False):
     lag: int | None
     """How many committed entries the node has not applied yet. None when there is no leader."""
     lag_seconds: float | None
-    """See `Lag.seconds`. None when there is no leader, or it runs an earlier release."""
+    """See `Lag.seconds`. None when there is no leader."""
     last_log_index: int
     last_snapshot_index: int
     pending_entries: int
@@ -83,7 +82,7 @@ class Report(Facts, total=False):
     format_version: int
     """The format version of the cluster (docs/upgrades.md)."""
     next_format_version: int
-    """The format version after the upgrade is finalized. 0 on followers, and on releases that cannot finalize it."""
+    """The format version after the upgrade is finalized. 0 on followers."""
     upgrade_obstacle: str
     """Why the upgrade cannot be finalized yet."""
     redis_address: str
@@ -194,7 +193,7 @@ class AdminClient:
         result = self._call(future, pb.AwaitResponse, "Await", self._timeout and self._timeout * 1.02 + 1)
         self.call(future, pb.ForgetResponse, "Forget")
         if result.error:
-            raise AdminError(result.error, code=legacy_messages.error_code(result.code, result.error))
+            raise AdminError(result.error, code=Code(result.code or Code.FAILED))
         return result.index
 
     def report(self) -> Report:
@@ -240,12 +239,11 @@ def report_of(
     facts.update(from_stats(stats))
     if "problem_code" in stats:
         report["problem_code"] = stats["problem_code"]
-    return with_codes(report)
-
-
-def with_codes(report: Report) -> Report:
-    """Return the report with its codes, also if an earlier release has made it."""
-    return report if "problem_code" in report else cast(Report, {**report, **legacy_messages.codes_of(report)})
+    else:  # a release before 0.4.0 sends no codes, but `status` must be able to show its release and format
+        report["problem_code"] = Code.UNKNOWN if report["problem"] else Code.NONE
+        report["warning_codes"] = [Code.UNKNOWN for _ in report["warnings"]]
+        report["cannot_catch_up_codes"] = dict.fromkeys(report["cannot_catch_up"], Code.UNKNOWN)
+    return report
 
 
 def no_report(node_id: str, address: str, error: AdminError) -> Report:
@@ -256,14 +254,14 @@ def no_report(node_id: str, address: str, error: AdminError) -> Report:
 def _error(error: Any, address: str, path: str, *, sent_secret: bool) -> AdminError:
     if metadata := error.trailing_metadata():  # the node has answered, and gives its reason
         reason = str(error.details())
-        code = legacy_messages.error_code(dict(metadata).get("elastickv-code", ""), reason)
+        code = Code(dict(metadata).get("elastickv-code") or Code.FAILED)
     elif error.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
         return NoAnswer(LATE, code=Code.TIMED_OUT, address=address)
     elif error.code() is grpc.StatusCode.UNAVAILABLE:
         return AdminError("not reachable", code=Code.UNREACHABLE, address=address)
     else:
         reason = f"{error.code().name}: {error.details()}"
-        code = legacy_messages.error_code("", str(error.details()))
+        code = Code.FAILED
     if code is Code.SECRET_NEEDED and sent_secret:
         reason = (
             f"{path.rpartition('/')[2]} is refused to strangers: the data directory (--raftDataDir) does not have the "

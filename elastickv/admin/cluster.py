@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from elastickv.admin.catching_up import catching_up, is_joining, snapshot_receivers
-from elastickv.admin.client import AdminClient, AdminError, Member, NoAnswer, Report, no_report, with_codes
+from elastickv.admin.client import AdminClient, AdminError, Member, NoAnswer, Report, no_report
 from elastickv.admin.watching import Watcher
 from elastickv.admin.zones import preference_of, zones_of
 from elastickv.long_work import Kind
@@ -85,7 +85,7 @@ def ask_members(addresses: Sequence[str], timeout: float, cluster_id: str = "") 
 
 
 def _problem_code(report: Report) -> Code:
-    return Code(with_codes(report)["problem_code"])
+    return Code(report["problem_code"])
 
 
 def has_moved(report: Report) -> bool:
@@ -164,7 +164,7 @@ def stuck_members(reports: Sequence[Report]) -> dict[str, Problem]:
     leader = leader_of(reports)
     if leader is None:
         return {}
-    codes = with_codes(leader)["cannot_catch_up_codes"]
+    codes = leader["cannot_catch_up_codes"]
     return {
         member: Problem(Code(codes[member]), why, member) for member, why in leader.get("cannot_catch_up", {}).items()
     }

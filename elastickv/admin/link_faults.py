@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from elastickv.admin.catalog import LINK_REMEDIES
-from elastickv.admin.client import Report, with_codes
+from elastickv.admin.client import Report
 from elastickv.network.nodes import Cause, LinkFault
 from elastickv.problems import Code, Problem
 
@@ -23,7 +23,7 @@ def _faults(reported: Iterable[Mapping[str, str]] | None) -> Iterator[LinkFault]
 class LinkFaults:
     def __init__(self, reports: Sequence[Report]) -> None:
         self.all = list(dict.fromkeys(fault for report in reports for fault in _faults(report.get("link_faults"))))
-        self._not_ready = {report["id"]: list(_faults(with_codes(report)["not_ready_faults"])) for report in reports}
+        self._not_ready = {report["id"]: list(_faults(report.get("not_ready_faults"))) for report in reports}
         self.running = {report["id"] for report in reports if report["reachable"]}
         """The nodes that answer the caller or another node."""
         self.running.update(*(report.get("heard_members") or () for report in reports))

@@ -13,7 +13,7 @@ from typing import Final
 from elastickv.admin.advice import PROBLEM, WARNING, Alternative, Notice, notice, warning, with_feasible_remedies
 from elastickv.admin.catalog import CATALOG, NO_DELETES, SILENT_STRANGER, START, STILL_HEARD, VOTERS_APART, Way
 from elastickv.admin.catching_up import catching_up
-from elastickv.admin.client import Report, with_codes
+from elastickv.admin.client import Report
 from elastickv.admin.cluster import leader_of, learners_of, lost_data, own_answers, stuck_members, summary, upgrade_of
 from elastickv.admin.hidden_space import with_hidden_space
 from elastickv.admin.link_faults import LinkFaults, remedy_for
@@ -22,9 +22,6 @@ from elastickv.admin.playbooks import PLAIN, Playbooks
 from elastickv.observability.texts import age_text, difference_text
 from elastickv.problems import Code, Problem
 
-CERTIFICATE_SECONDS: Final = 14 * 86400
-"""Warn when the certificate of a node of an earlier release is valid for less than this. Newer releases report when
-renewal is due."""
 BACKUP_SECONDS: Final = 2 * 86400
 """Warn when the newest verified backup is older than this. The playbook verifies one every night."""
 ARCHIVE_SECONDS: Final = 120
@@ -143,7 +140,7 @@ def _of_nodes(answers: Sequence[Report], leader: Report | None, playbooks: Playb
     """Return the warnings that the nodes report, each with the IDs of all nodes that report it."""
     right_clocks = leader.get("agreeing_clocks", ()) if leader else ()
     reporting: dict[tuple[Code, str], list[str]] = {}
-    for report in map(with_codes, answers):
+    for report in answers:
         for code, text in zip(map(Code, report["warning_codes"]), report.get("warnings", ()), strict=True):
             if not (code is Code.WRONG_CLOCK and report["id"] in right_clocks):
                 reporting.setdefault((code, text), []).append(report["id"])
@@ -205,8 +202,8 @@ def _space(answers: Sequence[Report]) -> list[Notice]:
 def _certificates(answers: Sequence[Report], now: float, playbooks: Playbooks) -> list[Notice]:
     found = []
     for report in answers:
-        expires = report.get("certificate_expires")
-        if expires and now > (report.get("certificate_renewal_due") or expires - CERTIFICATE_SECONDS):
+        expires, due = report.get("certificate_expires"), report.get("certificate_renewal_due")
+        if expires and due and now > due:
             when = f"expires in {_days(expires - now)}" if expires > now else "has expired"
             if authority := report.get("certificate_authority"):
                 text = f'the certificate of the CA "{authority}" in the chain of {report["id"]} {when}'

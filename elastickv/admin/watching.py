@@ -15,7 +15,7 @@ from typing import Final
 from google.protobuf.message import Message
 
 from elastickv.admin.client import AdminClient, AdminError, Answer
-from elastickv.long_work import NO_DEADLINE_SECONDS, STALL_SECONDS, Kind, Progress, Work
+from elastickv.long_work import STALL_SECONDS, Kind, Progress, Work
 from elastickv.observability.status import from_stats, work_of
 from elastickv.observability.texts import age_text, progress_text
 from elastickv.pb import raftadmin_pb2 as pb
@@ -24,8 +24,8 @@ from elastickv.problems import Code
 LOOK_SECONDS = 1.0
 ANSWER_SECONDS: Final = 3.0
 UNSEEN_SECONDS = 3600.0
-"""Replaces STALL_SECONDS where progress cannot be seen: on a node of an earlier release, and in the program that takes
-a backup from us."""
+"""Replaces STALL_SECONDS where progress cannot be seen: in the program that takes a backup from us, and on a node
+that reports no such work."""
 
 
 class Watcher:
@@ -69,8 +69,7 @@ class Watcher:
 
 class _WatchedClient(AdminClient):
     def __init__(self, address: str, kind: Kind, timeout: float | None, secret: str, unwanted: threading.Event) -> None:
-        # Earlier releases give a call that has no deadline five minutes.
-        super().__init__(address, timeout or NO_DEADLINE_SECONDS, secret)
+        super().__init__(address, timeout, secret)
         self._kind, self._unwanted = kind, unwanted
         self._has_timeout = timeout is not None
         self._received = Work(kind)

@@ -60,7 +60,7 @@ async def _serve(settings: Settings, load: Callable[[], Settings]) -> int:
     return 0
 
 
-def run(settings: Settings, load: Callable[[], Settings] | None = None) -> int:
+def run(settings: Settings, load: Callable[[], Settings]) -> int:
     """Run a node until it is asked to stop, and return the exit code. `load` loads the settings again, for SIGHUP."""
     allocator.configure()
     descriptors.raise_limit()
@@ -68,7 +68,7 @@ def run(settings: Settings, load: Callable[[], Settings] | None = None) -> int:
     # block the connections to all other members.
     os.environ.setdefault("UV_THREADPOOL_SIZE", "16")
     try:
-        return uvloop.run(_serve(settings, load or (lambda: settings)))
+        return uvloop.run(_serve(settings, load))
     except (StartError, DataDirectoryError, CredentialsError, TlsError) as error:
         _log.error("%s", error)
         return 1

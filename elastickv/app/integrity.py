@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.observability.status import Facts
 from elastickv.runtime.comparing.comparisons import Comparisons
 from elastickv.runtime.group import Group
@@ -21,13 +20,13 @@ class IntegrityMonitor:
         self._replica = group.replica
         self._comparisons = comparisons
         self._interval = interval
-        self._possible_since: float | None = None
-        """Since when (monotonic) this node has run in a cluster whose format allows comparisons."""
-        group.checks.append(self._note_format)
+        self._joined_at: float | None = None
+        """Since when (monotonic) this process has run in a cluster."""
+        group.checks.append(self._note_joining)
 
-    def _note_format(self) -> None:
-        if self._possible_since is None and self._replica.view.format_version >= Since.COMPARISONS:
-            self._possible_since = self._replica.clock.monotonic()
+    def _note_joining(self) -> None:
+        if self._joined_at is None and self._replica.conf_state.members:
+            self._joined_at = self._replica.clock.monotonic()
 
     def facts(self) -> Facts:
         replica = self._replica
@@ -44,8 +43,8 @@ class IntegrityMonitor:
     def _is_overdue(self, now_ms: int) -> bool:
         replica, agreed_ms = self._replica, self._comparisons.results.agreed_ms
         # Only the interval of the leader counts.
-        if not self._interval or self._possible_since is None or replica.node.leader != replica.settings.node_id:
+        if not self._interval or self._joined_at is None or replica.node.leader != replica.settings.node_id:
             return False
-        running = replica.clock.monotonic() - self._possible_since
+        running = replica.clock.monotonic() - self._joined_at
         age = (now_ms - agreed_ms) / 1000 if agreed_ms else running
         return age > _OVERDUE_INTERVALS * self._interval and running > _GRACE_INTERVALS * self._interval

@@ -104,7 +104,7 @@ class Readiness:
         if not network.hears(leader):
             text = f'this node has no working link with the leader "{leader}"'
             return [Problem(Code.NO_LINK_TO_LEADER, text)], [leader]
-        if relay.usable and not relay.works:
+        if not relay.works:
             text = f'this node cannot forward requests to the leader "{leader}"'
             return [Problem(Code.NO_LINK_TO_LEADER, text)], [leader]
         if missed := network.missed_members(leader, [member.id for member in status.members if not member.voter]):

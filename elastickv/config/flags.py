@@ -39,7 +39,6 @@ class Flag:
     secret: bool
     field: str
     """The name of the dataclass field."""
-    old_name: str = ""
 
     @property
     def environment(self) -> str:
@@ -54,12 +53,12 @@ class Flag:
         return path_of_secret(value) if self.names_secret_file and isinstance(value, Path) else value
 
 
-def flag(name: str, kind: Kind[T], default: str, help: str, *, secret: bool = False, old_name: str = "") -> T:
+def flag(name: str, kind: Kind[T], default: str, help: str, *, secret: bool = False) -> T:
     """Declare a dataclass field that the flag `name` sets. The value of a secret does not appear in repr()."""
     declared: T = field(
         default_factory=lambda: kind.parse(default),
         repr=not secret,
-        metadata={"name": name, "kind": kind, "default": default, "help": help, "secret": secret, "old_name": old_name},
+        metadata={"name": name, "kind": kind, "default": default, "help": help, "secret": secret},
     )
     return declared
 
@@ -84,7 +83,7 @@ def read_command_line(  # noqa: C901
     """Parse a command line. It must contain an argument for each of the `operands`, before, between or after the
     flags, unless one of the flags in `instead` is set, whose names are separated by spaces. `command` is the name of
     the subcommand, which shows whether a surplus argument may be a secret."""
-    known = {name: f for f in flags for name in (f.name, f.old_name) if name}
+    known = {f.name: f for f in flags}
     texts: dict[str, str] = {}
     found: list[str] = []
     rest = list(arguments)

@@ -84,8 +84,6 @@ def flag_lines(flags: Iterable[Flag]) -> str:
         lines.append(f"  --{flag.name} {flag.kind.placeholder}".rstrip())
         text = flag.help + (f" (default {flag.default})" if shows_default(flag) else "")
         lines += textwrap.wrap(text, WIDTH, initial_indent=" " * 8, subsequent_indent=" " * 8, break_on_hyphens=False)
-        if flag.old_name:
-            lines += [f"  --{flag.old_name} {flag.kind.placeholder}".rstrip(), f"        old name of --{flag.name}"]
     return "\n".join(lines) + "\n"
 
 

@@ -18,7 +18,7 @@ from elastickv.admin.client import AdminError, Report, no_report, report_of
 from elastickv.admin.cluster import summary, with_lag
 from elastickv.admin.examination import examine
 from elastickv.admin.load import SECONDS, Figures
-from elastickv.admin.notices import ARCHIVE_SECONDS, BACKUP_SECONDS, CERTIFICATE_SECONDS
+from elastickv.admin.notices import ARCHIVE_SECONDS, BACKUP_SECONDS
 from elastickv.admin.playbooks import PLAIN, Playbooks, read_playbooks
 from elastickv.grpc_api.console_carrier import ConsoleCarrier
 from elastickv.kv.ports import ClusterControl, Leader, Store
@@ -90,7 +90,6 @@ class Cluster:
             "warning_seconds": {
                 "archive": ARCHIVE_SECONDS,
                 "backup": BACKUP_SECONDS,
-                "certificate": CERTIFICATE_SECONDS,
             },
             "figures": figures,
         }

@@ -109,7 +109,7 @@ class Drills:
             "redisUser": user,
         }
         if with_password:
-            flags["redisPassFile"] = "/dev/stdin"
+            flags["redisRequirePassFile"] = "/dev/stdin"
         if settings.tls.files is not None and settings.tls.mode != "allow":
             cert, key, authorities = map(str, settings.tls.files)
             flags |= {"tlsCertFile": cert, "tlsKeyFile": key, "tlsCaFile": authorities}

@@ -143,13 +143,9 @@ def _traffic(operations: Sequence[Operation], begin: float, end: float) -> dict[
     done = [op for op in counted if op.outcome is Outcome.OK]
     latencies = sorted(op.returned_at - op.invoked_at for op in done)
     answered = sorted(op.returned_at for op in operations if op.outcome is Outcome.OK)
-    failed = sum(op.outcome is Outcome.FAIL for op in counted)
     return {
         "acknowledged": len(done),
-        "failed": failed,
-        # Old names (docs/compatibility.md). A conditional write that another client prevents is not in the history.
-        "refused": failed,
-        "not_applied": 0,
+        "failed": sum(op.outcome is Outcome.FAIL for op in counted),
         "unknown": sum(op.outcome is Outcome.UNKNOWN for op in counted),
         "per_second": round(len(done) / (end - begin), 1) if end > begin else 0.0,
         "p50": _quantile(latencies, 0.5),

@@ -79,8 +79,7 @@ class Plan:
     sample_interval: float
     key_lifetime: float
     keep_keys: bool
-    transactions: str
-    """The value of --transactions: on, off or auto."""
+    transactions: bool
     long_transaction: float
     user: str | None
     """The Redis user; None is the default user."""
@@ -181,9 +180,8 @@ class _Drill:
             keys=Counters(self._shared.keys.prefix),
             errors=Counter(),
         )
-        self._sampled: set[str] = set()
         """The nodes that were asked for their status."""
-        if plan.transactions == "off":
+        if not plan.transactions:
             self._run.transactions_unchecked = "--transactions is off"
 
     def _now(self) -> float:
@@ -242,25 +240,15 @@ class _Drill:
             self._start(SteadyClient, node)
         for node in added * (2 if len(usable) == 1 else 1):  # a conflict needs two clients
             name, seconds = f"t{next(self._numbers)}", self._plan.long_transaction
-            client = TransactionClient(self._transactions, name, node, seconds, self._may_send_transactions)
+            client = TransactionClient(self._transactions, name, node, seconds, self._checks_transactions)
             self._group.create_task(client.run())
-
-    def _may_send_transactions(self) -> bool:
-        releases_known = self._plan.transactions != "auto" or all(node.id in self._sampled for node in self._members)
-        return self._checks_transactions() and releases_known
 
     def _checks_transactions(self) -> bool:
         for _, text in self._transactions.errors:
-            if text.startswith(NO_PERMISSION):
-                self._give_up_transactions(f"the user lacks a permission: {text}")
+            if text.startswith(NO_PERMISSION) and not self._run.transactions_unchecked:
+                self._run.transactions_unchecked = f"the user lacks a permission: {text}"
+                save_run(self._directory, self._run)
         return not self._run.transactions_unchecked
-
-    def _give_up_transactions(self, reason: str) -> None:
-        """Send no more transactions, and do not check the recorded ones, which a node of an old release may
-        have executed unnoticed."""
-        if not self._run.transactions_unchecked:
-            self._run.transactions_unchecked = reason
-            save_run(self._directory, self._run)
 
     def _until(self) -> str:
         if self._plan.duration:
@@ -341,8 +329,6 @@ class _Drill:
                     self._record(Sample(at, node.id, error=str(error)))
                 else:
                     self._record(_sample(at, node.id, report))
-                    if self._plan.transactions == "auto" and not report.get("atomic_transactions"):
-                        self._give_up_transactions(f"{node.id} has run a release with known faults in transactions")
                     if report["configuration_index"] > self._configuration:
                         self._configuration = report["configuration_index"]
                         self._configuration_source = parse_address(node.address)
@@ -351,7 +337,6 @@ class _Drill:
 
     def _record(self, sample: Sample) -> None:
         self._samples.append(sample)
-        self._sampled.add(sample.node)
         self._samples_file.write(sample_line(sample))
 
     async def _follow_events(self) -> None:

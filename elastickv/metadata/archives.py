@@ -10,7 +10,6 @@ from typing import Final
 
 import orjson
 
-from elastickv.formats import Since
 from elastickv.kv.keyspace import META
 from elastickv.kv.views.view import View
 from elastickv.observability.status import ArchiverReport
@@ -34,7 +33,7 @@ class Report:
     machine: str = ""
     process: str = ""
     problem: str = ""
-    """Why this process cannot archive. Earlier releases ignore the fields from `machine` on."""
+    """Why this process cannot archive."""
     unprotected: str = ""
     """Why Object Lock does not protect the archive."""
 
@@ -88,9 +87,6 @@ def note(view: View, archive_id: str, report: Report) -> None:
         name: previous for name, previous in known.items() if previous.reported_ms > report.reported_ms - _SILENT_MS
     }
     records = {name: asdict(last) for name, last in (recent | {archive_id: report}).items()}
-    if view.format_version < Since.UNPROTECTED_ARCHIVES:
-        for record in records.values():
-            del record["unprotected"]
     view.put(ARCHIVES_KEY, orjson.dumps(records))
 
 

@@ -1,6 +1,6 @@
 """The failures that the timers of the backups have reported (`elastickv backup --failed`).
 
-They are part of the data, so every node knows them. Earlier releases ignore the record, so it needs no format version.
+They are part of the data, so every node knows them.
 """
 
 from __future__ import annotations

@@ -70,7 +70,7 @@ class Network(Protocol):
         """Whether the member was last seen with a release that has no channels."""
 
     def hears(self, node_id: str) -> bool:
-        """Whether a link for channels works. With an older member: whether it is connected."""
+        """Whether a link for channels works."""
 
     def faults(self) -> list[LinkFault]:
         """What is wrong between this node and the members. One direction can fail while `hears` is true."""

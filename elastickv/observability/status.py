@@ -41,7 +41,6 @@ class Repair(TypedDict):
 class ArchiverReport(TypedDict):
     machine: str
     process: str
-    """`machine` and `process` are empty for archivers of earlier releases."""
     problem: str
     """Why the process cannot archive; empty when it does."""
     unprotected: NotRequired[str]
@@ -111,7 +110,7 @@ class Facts(TypedDict, total=False):
     """On the leader: for how long each member may stay away until it needs a snapshot, at the present rate of writes.
     0 if it needs one already; None if nothing is written."""
     long_work: list[WorkReport]
-    """The node's work that reads or copies all data, such as a snapshot or a backup; empty for earlier releases."""
+    """The node's work that reads or copies all data, such as a snapshot or a backup."""
     strangers: list[Stranger]
     """The nodes of other clusters that try to connect, as they describe themselves."""
     time_error_seconds: float
@@ -134,7 +133,7 @@ class Facts(TypedDict, total=False):
     """By how much compression has shortened the values in the state."""
     hidden_bytes: dict[str, int]
     """An estimate of the space that is kept for history or awaits a purge, for each reason (`Hidden`) that the node
-    could measure; empty for earlier releases."""
+    could measure."""
     certificate_expires: float | None
     """The earliest expiry in the chain, in Unix time; 0 without TLS, None when it is unknown."""
     certificate_renewal_due: float | None
@@ -151,7 +150,7 @@ class Facts(TypedDict, total=False):
     backup_failures: dict[str, BackupFailure]
     """The failure of each of BACKUP_TASKS whose last attempt has failed."""
     atomic_transactions: bool
-    """False for earlier releases, which can commit half a transaction, and lose updates in spite of WATCH."""
+    """Always true. Without it, `drill --transactions auto` of 0.7.0 would not check transactions."""
     data_agreed: float | None
     """When all members last had the same data, in Unix time; 0 when no comparison has shown that, None if unknown."""
     comparison_overdue: bool
@@ -165,7 +164,7 @@ class Facts(TypedDict, total=False):
     recent_repairs: int
     """How many of `repairs` were made in the last 30 days."""
     not_ready: list[str] | None
-    """The reasons for which /readyz fails; None for earlier releases. This field and the following ones are only
+    """The reasons for which /readyz fails. This field and the following ones are only
     calculated for `Stats`."""
     not_ready_codes: list[str]
     not_ready_faults: list[dict[str, str]]

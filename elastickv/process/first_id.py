@@ -11,8 +11,8 @@ from typing import Final
 from xxhash import xxh3_64_intdigest
 
 _FIRST_IDS: Final = range(10**12, 9 * 10**13)
-"""Releases before 0.4.0 count from 1. With at most 14 digits, an ID stays exact in floats, also when PHP or Lua prints
-them. The chance that an ID names one of 10,000 clients of another process is 1 in 9 billion."""
+"""With at most 14 digits, an ID stays exact in floats, also when PHP or Lua prints them. The chance that an ID names
+one of 10,000 clients of another process is 1 in 9 billion."""
 
 
 def first_id(node_id: str, started_us: int) -> int:

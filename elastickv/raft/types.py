@@ -16,8 +16,7 @@ SNAPSHOT_REQUEST = b"snapshot"
 """The context of an APPEND_REPLY by which a follower asks for a snapshot with the entry (`commit`, `log_term`)."""
 REPAIR_REQUEST = b"repair"
 """The context of an APPEND_REPLY by which a follower with a damaged state asks for a snapshot. The follower's log ends
-with the entry (`reject_hint`, `log_term`). A follower without space names the index after its last entry instead.
-Leaders of releases before format 3 ignore the reply as a delayed rejection."""
+with the entry (`reject_hint`, `log_term`). A follower without space names the index after its last entry instead."""
 
 
 class Role(Enum):

@@ -49,7 +49,6 @@ Dial = Callable[[str, str], Awaitable[PacketStream]]
 
 TICK_SECONDS: Final = 0.05
 DOUBT_TICK_SECONDS: Final = 0.005
-PING_TICKS: Final = 5
 MAX_LOSSES: Final = 3
 """How many times the loss of a stream renews the timeout of a request. There is a limit because the request itself may
 be what stops each leader."""
@@ -361,7 +360,7 @@ class RelayClient:
     # the fate of requests
 
     def check_soon(self) -> None:
-        """Call this when the leader or the format may have changed."""
+        """Call this when the leader may have changed."""
         if not self._check_scheduled:
             self._check_scheduled = True
             self._loop.call_soon(self._check)
@@ -376,15 +375,11 @@ class RelayClient:
     def _watch(self, link: Link) -> None:
         """Close a silent stream while there is still time to find out the outcome of its requests."""
         watched = link.stream.link
-        if not self._sent:
+        if watched is None or not watched.silent_seconds or not self._sent:
             self._silent_ticks = 0
-        elif watched is not None:
-            self._silent_ticks = self._silent_ticks + 1 if watched.silent_seconds else 0
-        else:  # an older leader; count ticks, so that a pause of this process does not count as silence
-            self._silent_ticks += 1
-            if self._silent_ticks % PING_TICKS == PING_TICKS - 1:
-                link.send(frames.PING, 0, b"", b"")
-        if self._silent_ticks * TICK_SECONDS > self._timeout / 2 and (watched is None or watched.silent):
+            return
+        self._silent_ticks += 1  # ticks, so that a pause of this process does not count as silence
+        if self._silent_ticks * TICK_SECONDS > self._timeout / 2 and watched.silent:
             self._lose(link)
 
     def _check(self) -> None:
@@ -505,7 +500,7 @@ class RelayClient:
     def _follow_leader(self) -> None:
         """Close the stream to a former leader, and open one to the present leader."""
         store = self._store
-        unwanted = store.serving or self._stopped or bool(store.exclusion) or not self.usable
+        unwanted = store.serving or self._stopped or bool(store.exclusion)
         leader = None if unwanted else store.leader()
         self._leader_known = leader is not None
         link = self._link

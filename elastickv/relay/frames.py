@@ -7,9 +7,7 @@ from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import Final
 
-from elastickv import legacy_messages
 from elastickv.errors import Fault, KvError
-from elastickv.formats import Since
 from elastickv.pb import relay_pb2 as pb
 from elastickv.problems import Code
 from elastickv.thresholds import THRESHOLDS
@@ -33,17 +31,17 @@ INTERIM: Final = 5
 EXECUTED: Final = 6
 """A receipt without the reply, which is too large for the log."""
 FAILURE: Final = 7
-"""The head is the name of a `Fault`, and from format 4 on a space and a `Code`. The body is the message."""
+"""The head is the name of a `Fault`, a space and a `Code`. The body is the message."""
 LATE: Final = 11
 """A packet has arrived after its deadline. The leader executes no further request until it gets WANTED."""
+CANCELLED: Final = 8
+"""The pieces with this ID belong to no frame."""
 
 # From both.
-PING: Final = 8
 PIECE: Final = 9
 """A part of a large body, which belongs to the next frame with this ID that is not a PIECE."""
 
 DROPPED: Final = "the request or its reply was dropped, because clients have used up the memory of a node"
-"""The message of a FAILURE. It must not change while nodes of format 3 can be members, because they compare it."""
 
 KIND_BITS: Final = 15
 REDIS: Final = 16
@@ -103,16 +101,13 @@ def dropped(fault: Fault) -> KvError:
     return KvError(fault, DROPPED, code=Code.DROPPED)
 
 
-def failure_head(error: KvError, format_version: int) -> bytes:
-    if format_version < Since.FAILURE_CODES:
-        return error.fault.name.encode()
+def failure_head(error: KvError) -> bytes:
     return f"{error.fault.name} {error.code.value}".encode()
 
 
 def read_failure(head: bytes, body: bytes) -> KvError:
     fault, _, code = head.decode().partition(" ")
-    message = body.decode()
-    return KvError(Fault[fault], message, code=legacy_messages.error_code(code, message))
+    return KvError(Fault[fault], body.decode(), code=Code(code))
 
 
 def size_of(parts: list[bytes]) -> int:
@@ -202,9 +197,9 @@ class Link:
         return request_id in self._large
 
     def stop_sending(self, request_id: int) -> None:
-        """Give up the large frames with this ID. The PING makes the other side drop the pieces that it has."""
+        """Give up the large frames with this ID. The other side drops the pieces that it has."""
         if self._large.pop(request_id, None) is not None:
-            self.send(PING, request_id, b"", b"")
+            self.send(CANCELLED, request_id, b"", b"")
 
     def whole_body(self, request_id: int, last: bytes) -> list[bytes]:
         """Return the parts of a frame's body: the pieces that came before it, and its own."""

@@ -118,9 +118,7 @@ class Follower:
             self._ask(LATE_SECONDS)
         for position, kind in enumerate(arrived.kinds):
             request_id, body = arrived.ids[position], arrived.bodies[position]
-            if kind == frames.PING:
-                link.send(kind, 0, b"", b"")
-            elif kind == frames.WANTED:
+            if kind == frames.WANTED:
                 self._release(arrived.heads[position])
             elif self.dropped and request_id in self.dropped:
                 if kind != frames.PIECE:
@@ -267,8 +265,7 @@ class IncomingRequest:
 
     def fail(self, error: KvError, ticket: Ticket | None = None) -> None:
         """Send an error, when the ticket is released."""
-        head = frames.failure_head(error, self.follower.server.view.format_version)
-        self.send_after(ticket, head, [error.message.encode()], frames.FAILURE)
+        self.send_after(ticket, frames.failure_head(error), [error.message.encode()], frames.FAILURE)
 
 
 def _has_room(batch: Batch, reply_bytes: int, most_bytes: int) -> bool:

@@ -168,7 +168,7 @@ def decode_applied(data: bytes) -> Applied:
 def encode_conf_change(change: ConfChange, effects: bytes = b"") -> bytes:
     """Return the data of a CONFIG entry. It is empty for the change that ends a joint configuration.
 
-    Only the first entry of a cluster has `effects` (`kv.replication.effects`), and only from `Since.FIRST_RECORDS` on.
+    Only the first entry of a cluster has `effects` (`kv.replication.effects`).
     """
     if change == ConfChange():
         return b""

@@ -206,8 +206,7 @@ class RunSettings(TlsClientSettings, ReportSettings):
         "transactions",
         choice("on", "off", "auto"),
         "on",
-        "whether transactions are checked, too; auto leaves them out if a node runs a release with known faults in "
-        "transactions, as during an upgrade",
+        "whether transactions are checked, too; auto is the same as on",
     )
     long_transaction: float = flag(
         "longTransaction",
@@ -280,7 +279,7 @@ def _run(call: Call[RunSettings]) -> int:
         sample_interval=settings.sample_interval,
         key_lifetime=settings.key_lifetime,
         keep_keys=settings.keep_keys,
-        transactions=settings.transactions,
+        transactions=settings.transactions != "off",
         long_transaction=settings.long_transaction,
         user=settings.redis_user or None,
         passwords=passwords or [None],

@@ -53,7 +53,7 @@ TOTAL_TIME = optional(duration(least=1))
 
 def password_flag() -> Path | None:
     text = "file with the Redis password, such as the password file of a node. Several passwords are tried in turn"
-    return flag("redisRequirePassFile", OPTIONAL_PATH, "", text, old_name="redisPassFile")
+    return flag("redisRequirePassFile", OPTIONAL_PATH, "", text)
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import json
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -148,7 +148,7 @@ def _status(call: Call[StatusSettings]) -> int:
     found = notices(reports, wrong, time.time(), read_playbooks(settings.secret_dir))
     facts["notices"] = [dataclasses.asdict(notice) for notice in found]
     if settings.as_json:
-        show(json.dumps(facts | {"members": [_with_status(listed, reports) for listed in facts["members"]]}, indent=2))
+        show(json.dumps(facts, indent=2))
     else:
         cluster = f"cluster {' and '.join(facts['cluster_ids']) or 'not created'}"
         formats = f"format version {facts['format_version']}" + (f"; {facts['upgrade']}" if facts["upgrade"] else "")
@@ -180,21 +180,6 @@ def _reclaimable(reports: Sequence[Report]) -> str:
         if report.get("reclaimable_bytes", 0) > max(report.get("state_bytes", 0) // 4, 16 << 20)
     ]
     return f"`elastickv defrag` would return {', '.join(sizes)}" if sizes else ""
-
-
-_STATUS_OF_MEMBERS = (
-    "error", "state", "term", "leader_id", "leader_address", "commit_index", "applied_index", "last_log_index",
-    "last_snapshot_index", "pending_entries", "last_contact_seconds", "configuration_index",
-)  # fmt: skip
-"""Keys of `nodes` that programs for earlier releases read from `members` (docs/compatibility.md)."""
-
-
-def _with_status(member: Mapping[str, str], reports: Sequence[Mapping[str, object]]) -> dict[str, object]:
-    report = next((report for report in reports if report["id"] == member["id"]), {})
-    found = {**member, **{key: report[key] for key in _STATUS_OF_MEMBERS if key in report}}
-    if "change_pending" in report:
-        found["configuration_change_pending"] = report["change_pending"]
-    return found
 
 
 status = Tool("status", USAGE, {"": Action(StatusSettings, _status)})

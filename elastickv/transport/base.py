@@ -234,8 +234,7 @@ class PeerTransport(Protocol):
     async def probe(self, address: str, timeout: float, founder: Hello | None = None) -> Hello | None:
         """Return the identity of the node at `address`, or None when it does not answer in `timeout` seconds.
 
-        With `founder`, which is the identity of this node, first ask the other node for its promise. Only nodes that
-        know format 3 answer such a request."""
+        With `founder`, which is the identity of this node, first ask the other node for its promise."""
         ...
 
     async def stop(self) -> None: ...

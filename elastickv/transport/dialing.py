@@ -29,7 +29,6 @@ logger = logging.getLogger(__name__)
 MESSAGES: Final = b"messages"
 CHANNELS: Final = b"channels"
 SNAPSHOT: Final = b"snapshot"
-RELAY: Final = b"relay"
 PROBE: Final = b"probe"
 PROMISE: Final = b"promise"
 """The first packet of a connection is one of these, and says what the connection is for."""

@@ -3,8 +3,6 @@
 Each end sends a ping in each *tick*, a quarter of the election timeout. Any byte that arrives is a sign of life, so a
 slow link is not silent. Ticks are counted instead of time, so a pause of this process is not the silence of the other.
 A ping says whether its sender still hears the receiver, so both ends notice a link that works in one direction only.
-
-Nodes of format 2 and older send no pings. Only the kernel watches the links with them.
 """
 
 from __future__ import annotations
@@ -17,9 +15,6 @@ from elastickv.transport.base import Hello
 from elastickv.transport.echo import RoundTripMeter
 from elastickv.transport.packets import PacketStream
 
-FORMAT_VERSION: Final = 3
-"""Two nodes that know this version use pings and channels. Neither is stored, so the nodes need not wait
-for `finalize`."""
 TICKS: Final = 4
 """The number of ticks in an election timeout."""
 LATE_TICKS: Final = 2
@@ -34,7 +29,6 @@ class Link:
     """Implements `network.nodes.MonitoredLink`."""
 
     def __init__(self, stream: PacketStream, hello: Hello, opened_by_us: bool, tick_seconds: float) -> None:
-        """`tick_seconds` is 0 if there are no pings."""
         self.stream = stream
         self.hello = hello
         """The identity of the other node."""
@@ -97,8 +91,6 @@ class Link:
 
     def tick(self, ping: bytes) -> None:
         """Count a tick, and send this encoded `Ping`."""
-        if not self._tick_seconds:
-            return
         stream = self.stream
         self.quiet_ticks = 0 if stream.heard else self.quiet_ticks + 1
         self.hangs = self.quiet_ticks >= LATE_TICKS and not stream.is_unreachable(self._tick_seconds)

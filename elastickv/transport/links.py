@@ -35,7 +35,7 @@ from elastickv.transport.dialing import (
     try_large_packets,
 )
 from elastickv.transport.echo import SAMPLES, RoundTripMeter
-from elastickv.transport.link import FORMAT_VERSION, TICKS, Link
+from elastickv.transport.link import TICKS, Link
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.wire import PADDING
@@ -105,7 +105,6 @@ class Links:
         self._loop = asyncio.get_running_loop()
         self._members: dict[NodeId, Member] = {}
         self._pairs: dict[NodeId, dict[bytes, _Pair]] = {}
-        self._older: set[NodeId] = set()
         self._tasks: dict[asyncio.Task[None], None] = {}
         self._fault_ticks: dict[tuple[NodeId, NodeId, Cause], int] = {}
         """The ticks for which each fault has lasted."""
@@ -163,7 +162,6 @@ class Links:
         if (
             member is None
             or not member.address
-            or (pair.purpose == CHANNELS and self.is_older(pair.node_id))
             or any(link.opened_by_us and link.silent_ticks < TICKS for link in pair.links)
         ):
             pair.stop_dialing()
@@ -202,27 +200,18 @@ class Links:
         await asyncio.wait((stream.closed,))
 
     async def _try(self, stream: PacketStream, peer: Hello, *, calling: bool) -> None:
-        """Test a new connection with large packets, unless the peer is older, and abort it if the test fails."""
+        """Test a new connection with large packets, and abort it if the test fails."""
+        self._dialer.joined[peer.node_id] = peer.instance
         try:
-            self.met(peer)
-            if not self.is_older(peer.node_id):
-                await try_large_packets(stream, self._inbox, peer, self._settings.connect_seconds, calling=calling)
-                if self._inbox.check_peer(peer, calling=calling) is not None:
-                    raise ConnectionAbortedError("the members have changed since the handshake")
+            await try_large_packets(stream, self._inbox, peer, self._settings.connect_seconds, calling=calling)
+            if self._inbox.check_peer(peer, calling=calling) is not None:
+                raise ConnectionAbortedError("the members have changed since the handshake")
         except BaseException:
             stream.abort()
             raise
 
-    def met(self, peer: Hello) -> None:
-        """Note that the peer has the secret, and whether its release is too old for pings and channels."""
-        self._dialer.joined[peer.node_id] = peer.instance
-        if peer.formats.newest < FORMAT_VERSION:
-            self._older.add(peer.node_id)
-        else:
-            self._older.discard(peer.node_id)
-
     def _add(self, pair: _Pair, stream: PacketStream, peer: Hello, *, opened_by_us: bool) -> None:
-        link = Link(stream, peer, opened_by_us, 0.0 if self.is_older(peer.node_id) else self._tick_seconds)
+        link = Link(stream, peer, opened_by_us, self._tick_seconds)
         link.on_recovered = partial(self._review, pair)
         if pair.purpose == MESSAGES:
             link.echo = RoundTripMeter(self._loop.time, pair.round_trips)
@@ -322,15 +311,12 @@ class Links:
 
     # --- the judgement: see `network.nodes.Network` ---
 
-    def is_older(self, node_id: NodeId) -> bool:
-        return node_id in self._older or self._own.formats.newest < FORMAT_VERSION
-
     def works(self, node_id: NodeId, purpose: bytes) -> bool:
         pair = self._pairs.get(node_id, {}).get(purpose)
         return pair is not None and pair.works
 
     def hears(self, node_id: NodeId) -> bool:
-        return self.works(node_id, MESSAGES if self.is_older(node_id) else CHANNELS)
+        return self.works(node_id, CHANNELS)
 
     def round_trip(self, node_id: NodeId) -> float:
         pair = self._pairs_with(node_id)[MESSAGES]

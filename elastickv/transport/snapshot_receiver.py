@@ -191,7 +191,7 @@ class SnapshotReceiver:
     ) -> bool:
         """Return False if the sender has closed the connection."""
         settings = self._settings
-        # A sender of an earlier release reads its state from the beginning to find the place again.
+        # The sender of a snapshot with a checksum reads its state from the beginning to find the place again.
         seconds = None if is_resumed and not files.needs_check else settings.snapshot_idle_seconds
         while not files.complete:
             async with asyncio.timeout(seconds):

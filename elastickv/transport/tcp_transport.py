@@ -23,6 +23,7 @@ from functools import partial
 from math import inf
 from pathlib import Path
 from random import Random
+from typing import Final
 
 from elastickv.network.nodes import LinkFault
 from elastickv.network.protected_mode import OFF, ProtectedMode
@@ -32,7 +33,7 @@ from elastickv.raft.types import Member, Message, NodeId, SnapshotMeta
 from elastickv.transport import handshake
 from elastickv.transport.base import UNPROVEN, Hello, Inbox, Refusal, SnapshotSource
 from elastickv.transport.channels import UNSENT_BYTES, Channels
-from elastickv.transport.dialing import CHANNELS, MESSAGES, PROBE, PROMISE, RELAY, SNAPSHOT, Dialer
+from elastickv.transport.dialing import CHANNELS, MESSAGES, PROBE, PROMISE, SNAPSHOT, Dialer
 from elastickv.transport.links import Carrier, Links
 from elastickv.transport.messages import Messages
 from elastickv.transport.packets import STREAM_ERRORS, PacketStream
@@ -42,6 +43,8 @@ from elastickv.transport.snapshot_stream import SnapshotSender
 from elastickv.transport.wire import WireError, read_probe_answer, write_probe_answer, write_refusal
 
 logger = logging.getLogger(__name__)
+
+_RELAY: Final = "relay"
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,7 +79,7 @@ class TcpTransport:
         self._channels = Channels()
         self._watchers: list[Callable[[], None]] = []
         self._tasks: dict[asyncio.Task[None], None] = {}
-        self.listen(RELAY.decode(), self._accept_relay)
+        self.listen(_RELAY, self._accept_relay)
         self.serve_relay: Callable[[PacketStream, NodeId], Awaitable[None]] | None = None
         """Serves a stream that this member has opened with `open_relay`, until it ends."""
 
@@ -140,15 +143,10 @@ class TcpTransport:
 
     async def open_relay(self, node_id: NodeId, address: str) -> PacketStream:
         """Open a stream to a member for the requests of clients. Raises one of STREAM_ERRORS."""
-        running = self._running
-        if running is None:
+        if self._running is None:
             raise ConnectionAbortedError("this node is not running")
-        if self.is_older(node_id):
-            stream, _ = await self._dialer.call(running.inbox, node_id, address, RELAY)
-            stream.limit_unsent(UNSENT_BYTES)
-        else:
-            stream = PacketStream(self.settings)
-            self.open(node_id, RELAY.decode(), stream)
+        stream = PacketStream(self.settings)
+        self.open(node_id, _RELAY, stream)
         return stream
 
     # --- Network ---
@@ -160,7 +158,7 @@ class TcpTransport:
         self._channels.open(node_id, service, protocol)
 
     def is_older(self, node_id: str) -> bool:
-        return self._running is not None and self._running.links.is_older(node_id)
+        return False
 
     def hears(self, node_id: str) -> bool:
         return self._running is not None and self._running.links.hears(node_id)
@@ -202,7 +200,7 @@ class TcpTransport:
             return
         async with asyncio.timeout(self.settings.connect_seconds):
             purpose = await stream.read()
-        if purpose is None or (purpose in (CHANNELS, PROMISE) and running.links.is_older(running.own_id)):
+        if purpose is None:
             return
         if purpose == PROBE:
             await stream.write(write_probe_answer(running.inbox.hello()))
@@ -218,13 +216,11 @@ class TcpTransport:
             if stream.is_node(founder):
                 running.inbox.promise(founder)
             await stream.write(write_probe_answer(running.inbox.hello()))
-        elif purpose in (MESSAGES, CHANNELS, RELAY):
+        elif purpose in (MESSAGES, CHANNELS):
             async with asyncio.timeout(self.settings.connect_seconds):
                 steps = handshake.answer(running.inbox, running.own_id, stream.is_node)
                 peer = await handshake.shake_hands(stream, steps)
-            if peer is not None and purpose == RELAY:
-                await self._serve_relay(peer.node_id, stream)
-            elif peer is not None:
+            if peer is not None:
                 await running.links.accept(stream, peer, purpose)
         else:
             raise WireError(f"unknown purpose {purpose[:20]!r}")

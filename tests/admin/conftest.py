@@ -31,6 +31,7 @@ class Node:
 
     def digest(self, request: pb.DigestRequest, context: grpc.ServicerContext) -> pb.DigestResponse:
         if request.index < self.oldest_index:
+            context.set_trailing_metadata([("elastickv-code", "index_too_old")])
             context.abort(grpc.StatusCode.FAILED_PRECONDITION, "repeat the request with a newer index")
         return pb.DigestResponse(index=request.index, digest=self.data, keys=5)
 

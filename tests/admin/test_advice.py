@@ -1,6 +1,7 @@
 """In each state of a cluster, only commands that can work are offered."""
 
 import re
+from functools import partial
 
 import pytest
 
@@ -8,6 +9,7 @@ from elastickv.admin.cluster import with_lag
 from elastickv.admin.examination import examine
 from elastickv.admin.playbooks import Playbooks
 from elastickv.config import WITHOUT_TLS, load
+from elastickv.problems import Code, Problem
 from tests.kit.fakes.reports import MEMBERS, report, silent
 
 NOW = 1_800_000_000.0
@@ -16,26 +18,20 @@ FIGURES = {
     "events": [[int(NOW * 1000), "FLUSHALL", "a:1", ""]],
 }  # fmt: skip
 EVERYTHING_WRONG = {
-    "warnings": [WITHOUT_TLS], "certificate_expires": 1.0, "backup_verified": 1.0, "archive_restorable": 1.0,
+    "warnings": [WITHOUT_TLS], "certificate_expires": 1.0, "certificate_renewal_due": 1.0,
+    "backup_verified": 1.0, "archive_restorable": 1.0,
     "backup_failures": {"create": {"time": 1.0, "reason": "why"}}, "recent_repairs": 3, "version": "2.0",
-    "next_format_version": 2, "time_error_seconds": 9.0, "agreeing_clocks": ["n1"],
+    "next_format_version": 99, "time_error_seconds": 9.0, "agreeing_clocks": ["n1"],
     "strangers": [{"id": "n9", "address": "z:1", "cluster_id": "former"}],
     "members": [*MEMBERS, {"id": "n4", "address": "d:1", "suffrage": "voter"}],
 }  # fmt: skip
-PROBLEMS = (
-    "",
-    "amnesiac: ",
-    "damaged: ",
-    "disk broken: ",
-    "removed: ",
-    "wrong_version: ",
-    "waiting for a majority of the ",
-)
+PROBLEMS = (Code.AMNESIAC, Code.DAMAGED, Code.DISK_BROKEN, Code.REMOVED, Code.WRONG_VERSION, Code.AWAITS_MAJORITY)
 NODES = {
     "silent": lambda name, **known: silent(name),
     "new": lambda name, **known: report(name, cluster_id="", members=[], leader_id=""),
     "foreign": lambda name, **known: report(name, cluster_id="other", leader_id=""),
-    **{problem or "sound": lambda name, p=problem, **known: report(name, problem=p, **known) for problem in PROBLEMS},
+    "sound": report,
+    **{code.value: partial(report, problem=Problem(code, "why")) for code in PROBLEMS},
 }
 WITHOUT_A_LEADER = {"start", "site", "certificates", "recover", "journalctl", "docker logs"}
 WITH_A_LEADER = WITHOUT_A_LEADER - {"recover"} | {
@@ -65,7 +61,7 @@ def test_all_states(leader):
         seen |= found
         if "foreign" in states:
             assert not found & {"site", "scale", "backup", "undo"}, states
-        if "amnesiac: " in states:
+        if "amnesiac" in states:
             assert not found & {"site", "scale"}, states
         if "sound" in states:
             assert "recover" not in found, f"{states}: a majority is left"
@@ -73,7 +69,7 @@ def test_all_states(leader):
 
 
 def test_all_nodes_that_have_lost_their_data_are_replaced_together():
-    commands = offered(True, "amnesiac: ", "amnesiac: ")
+    commands = offered(True, "amnesiac", "amnesiac")
     assert [each.rpartition("=")[2] for each in commands if "n2" in each or "n3" in each] == ["n2,n3"]
 
 

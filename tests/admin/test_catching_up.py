@@ -11,13 +11,13 @@ from elastickv.admin.cluster import problems, summary, table
 from elastickv.admin.examination import examine
 from elastickv.admin.playbooks import PLAIN
 from elastickv.long_work import Progress
-from elastickv.problems import Code
+from elastickv.problems import Code, Problem
 from elastickv.tools.backups.client import candidates
 from tests.kit.fakes.reports import MEMBERS, report, silent, three
 
 RECEIVING = Progress("receiving_snapshot", "n1", "checking", 10**9, 4 * 10**9, 10**8, 30, 0)
 FIGURES = "1 GB of 4 GB (25 %), 100 MB/s, 30 s left"
-OF_EARLIER_RELEASES = "this node does not belong to a cluster yet; add it to one, or start it with --raftBootstrap"
+NO_CLUSTER = "this node does not belong to a cluster yet; add it to one, or start it with --raftBootstrap"
 
 
 def working(**changes):
@@ -27,7 +27,7 @@ def working(**changes):
 def joining(leader=(), **new):
     """n3 replaces a lost voter."""
     members = [*MEMBERS[:2], {**MEMBERS[2], "suffrage": "learner"}]
-    new = {"members": [], "applied_index": 0, "lag": 10**6, "not_ready": [OF_EARLIER_RELEASES], **new}
+    new = {"members": [], "applied_index": 0, "lag": 10**6, "not_ready": [NO_CLUSTER], **new}
     return [report("n1", members=members, **dict(leader)), report("n2", members=members), report("n3", **new)]
 
 
@@ -53,7 +53,7 @@ def test_the_only_advice_for_a_new_member_is_to_wait(reports, progress):
 
 
 def test_a_new_member_that_cannot_catch_up_is_not_said_to_do_so():
-    reports = joining({"cannot_catch_up": {"n3": "it has no space for the snapshot"}})
+    reports = joining({"cannot_catch_up": {"n3": Problem(Code.MEMBER_LACKS_SPACE, "it has no space for the snapshot")}})
     assert problems(reports) == ["n3 cannot catch up: it has no space for the snapshot"]
     assert Code.CATCHING_UP not in [found.code for found in advice(reports)]
 

@@ -11,7 +11,7 @@ from elastickv.admin import changes
 from elastickv.admin.changes import TargetSuffrage, change_member, choose_transferee, plan, refusal_reason, with_leader
 from elastickv.admin.client import AdminError, Member, Report
 from elastickv.admin.cluster import ask_members
-from elastickv.problems import Code
+from elastickv.problems import Code, Problem
 from tests.kit.fakes.reports import MEMBERS, report, silent, three
 
 LEARNER: Member = {"id": "n4", "address": "d:1", "suffrage": "learner"}
@@ -73,7 +73,9 @@ def test_a_query_that_times_out_does_not_end_the_wait_for_a_leader(monkeypatch: 
 
 
 def test_a_member_that_cannot_catch_up_does_not_count_for_the_remaining_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
-    reports = three(n1=report("n1", cannot_catch_up={"n3": "it has no space for the snapshot"}))
+    reports = three(
+        n1=report("n1", cannot_catch_up={"n3": Problem(Code.MEMBER_LACKS_SPACE, "it has no space for the snapshot")})
+    )
     monkeypatch.setattr(changes, "ask_members", lambda *_: reports)
     with pytest.raises(AdminError, match="would lose its quorum"):
         change_member(["a:1"], "n2", "absent", timeout=5, dry_run=True)

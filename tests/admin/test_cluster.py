@@ -8,6 +8,7 @@ import pytest
 from elastickv.admin import cluster
 from elastickv.admin.client import AdminError, Member, Report
 from elastickv.admin.cluster import ask, problems, quorum_of, summary, wait_until_healthy
+from elastickv.problems import Code, Problem
 from tests.kit.fakes.reports import MEMBERS, NODES, report, silent, three
 
 
@@ -73,7 +74,11 @@ def test_how_many_more_nodes_may_fail(answering: int, can_lose: int) -> None:
 
 @pytest.mark.parametrize(
     ("changes", "counts"),
-    [({"problem": "disk full"}, True), ({"members": []}, False), ({"problem": "amnesiac: the log is missing"}, False)],
+    [
+        ({"problem": Problem(Code.DISK_FULL, "disk full")}, True),
+        ({"members": []}, False),
+        ({"problem": Problem(Code.AMNESIAC, "amnesiac: the log is missing")}, False),
+    ],
 )
 def test_only_nodes_with_their_data_count_for_the_quorum(changes: dict[str, Any], counts: bool) -> None:
     facts = summary(three(n2=report("n2", **changes)))

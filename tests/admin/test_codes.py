@@ -24,14 +24,6 @@ from tests.kit.fakes.control import healthy_status
 from tests.kit.fakes.network import FakeNetwork
 from tests.kit.fakes.reports import report, silent, three
 
-NO_CODES = {
-    "problem_code": "", "warning_codes": [], "cannot_catch_up_codes": {}, "not_ready_codes": [], "not_ready_faults": [],
-}  # fmt: skip
-
-
-def coded(name, **changes):
-    return report(name, **NO_CODES | changes)
-
 
 def found(**changes):
     reports = three(**changes)
@@ -53,7 +45,7 @@ def test_the_page_has_the_advice_that_a_terminal_shows_without_links():
 
 def test_doctor_names_a_backlog_that_keeps_growing():
     text = "the backlog of sealing keeps growing: 40 blocks"
-    (shown,) = found(n1=coded("n1", warnings=[text], warning_codes=[Code.BACKLOG_GROWS.value]))
+    (shown,) = found(n1=report("n1", warnings=[text], warning_codes=[Code.BACKLOG_GROWS.value]))
     assert (shown.code, text in str(shown), bool(shown.remedy)) == ("backlog_grows", True, True)
 
 
@@ -70,7 +62,7 @@ def test_a_copy_of_a_problem_has_its_code():
     ],
 )
 def test_the_code_of_a_problem_decides_who_counts_and_what_to_do(code, intact):
-    node = coded("n3", problem="amnesiac: not at all" if intact else "reworded", problem_code=code)
+    node = report("n3", problem="amnesiac: not at all" if intact else "reworded", problem_code=code)
     reports = three(n3=node)
     assert ("n3" in summary(reports)["intact"]) is intact
     assert (has_moved(node), lost_data(reports)) == (code == "moved", ["n3"] * (code in ("amnesiac", "lost_log")))
@@ -79,20 +71,20 @@ def test_the_code_of_a_problem_decides_who_counts_and_what_to_do(code, intact):
 
 
 def test_a_code_of_a_later_release_is_a_problem_without_advice():
-    (shown,) = found(n3=coded("n3", problem="damaged: otherwise", problem_code="not_invented_yet"))
+    (shown,) = found(n3=report("n3", problem="damaged: otherwise", problem_code="not_invented_yet"))
     assert (shown.level, shown.code, shown.remedy) == ("problem", "unknown", "")
 
 
 @pytest.mark.parametrize(("reason", "codes"), [("not_answering", []), ("member_lacks_space", ["member_lacks_space"])])
 def test_the_silence_of_an_excluded_node_is_no_further_problem(reason, codes):
-    leader = coded("n1", cannot_catch_up={"n3": "reworded"}, cannot_catch_up_codes={"n3": reason})
-    shown = found(n1=leader, n3=coded("n3", problem="reworded", problem_code="removed"))
+    leader = report("n1", cannot_catch_up={"n3": "reworded"}, cannot_catch_up_codes={"n3": reason})
+    shown = found(n1=leader, n3=report("n3", problem="reworded", problem_code="removed"))
     assert [each.code for each in shown] == ["removed", *codes]
 
 
 def test_a_lack_of_space_does_not_prevent_a_defragmentation(monkeypatch):
     def defragment(code):
-        reports = three(n3=coded("n3", problem="reworded", problem_code=code))
+        reports = three(n3=report("n3", problem="reworded", problem_code=code))
         monkeypatch.setattr(defragmentation, "with_leader", lambda *_: summary(reports))
         return list(defragmentation.defragment(["a:1"], ["n9"], min_percent=0, timeout=1))
 
@@ -103,7 +95,7 @@ def test_a_lack_of_space_does_not_prevent_a_defragmentation(monkeypatch):
 
 
 def test_a_node_that_runs_elsewhere_is_not_to_be_started():
-    leader = coded("n1", warnings=["reworded"], warning_codes=["member_elsewhere"])
+    leader = report("n1", warnings=["reworded"], warning_codes=["member_elsewhere"])
     shown = [(each.code, each.node, each.command) for each in found(n1=leader, n3=silent("n3"))]
     assert shown == [("node_silent", "n3", ""), ("member_elsewhere", "n1", "")]
 
@@ -119,24 +111,26 @@ def test_the_codes_of_a_node_reach_its_report_and_its_notices():
     got = report_of(pb.RaftAdminStatusResponse(), pb.RaftAdminConfigurationResponse(), pb.StatsResponse(stats=sent))
     assert (got["problem_code"], got["not_ready_codes"]) == ("damaged", ["followers_apart", "link_fault"])
 
-    keys = (*NO_CODES, "warnings", "not_ready", "link_faults")
-    not_ready, *warnings = found(n1=report("n1", **{key: got[key] for key in keys} | {"problem_code": ""}))
+    keys = ("warning_codes", "not_ready_codes", "not_ready_faults", "warnings", "not_ready", "link_faults")
+    not_ready, *warnings = found(n1=report("n1", **{key: got[key] for key in keys}))
     assert (not_ready.code, "MTU" in not_ready.remedy) == ("not_ready", True)
     assert [each.code for each in warnings] == ["doubtful_setting", "doubtful_setting", "wrong_clock"]
 
 
-def test_the_json_of_status_has_codes_for_an_older_node(two_nodes, capsys):
+def test_status_shows_the_release_and_the_format_of_nodes_that_send_no_codes(two_nodes, capsys):
+    for served in two_nodes:
+        served.node.stats |= {"version": "0.2.0", "format_version": "2"}
     first, second = two_nodes
-    first.node.members = [*first.node.members, ("n3", "127.0.0.1:1", "learner")]
+    first.node.stats |= {"warnings": "clock: wrong", "cannot_catch_up.n2": "it has not answered"}
     second.node.stats["problem"] = "disk full: 0 MiB free in /data"
     assert cli.main(["status", "--json", "--address", first.address]) == 1
     shown = json.loads(capsys.readouterr().out)
-    assert [node.get("problem_code", node.get("error_code")) for node in shown["nodes"]] == [
-        "",
-        "disk_full",
-        "unreachable",
+    assert (shown["format_version"], [node["version"] for node in shown["nodes"]]) == (2, ["0.2.0", "0.2.0"])
+    assert [(each["code"], each["text"]) for each in shown["notices"]] == [
+        ("unknown", "n2 reports: disk full: 0 MiB free in /data"),
+        ("unknown", "n2 cannot catch up: it has not answered"),
+        ("unknown", "n1: clock: wrong"),
     ]
-    assert [(each["code"], each["node"]) for each in shown["notices"]] == [("disk_full", "n2"), ("node_silent", "n3")]
 
 
 @pytest.mark.parametrize(("flags", "more"), [([], []), (["--json"], ['{"code": "unreachable"}'])])

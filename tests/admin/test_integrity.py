@@ -16,13 +16,14 @@ NOW = 1_800_000_000
 HOUR = 3600
 
 
-def cluster(*, agreed=None, finalized=1000, interval=24, digests="", repairs=(), leader="n1"):
+def cluster(*, agreed=None, joined=1000, interval=24, digests="", repairs=(), leader="n1"):
     """Return the reports when n1 has run for long. Times are in hours before now; None is never."""
     replica = SimpleNamespace(
         clock=SimpleNamespace(monotonic=lambda: 0, wall_ms=lambda: 1000 * NOW, steady_ms=lambda: 1000 * NOW),
-        view=SimpleNamespace(format_version=2, corrections=Corrections()),
+        view=SimpleNamespace(corrections=Corrections()),
+        conf_state=SimpleNamespace(members=()),
         data_dir=SimpleNamespace(repairs=[(1000 * (NOW - HOUR * age), "a bad page") for age in repairs]),
-        engine=SimpleNamespace(lacks_checksums=finalized is None),
+        engine=SimpleNamespace(lacks_checksums=joined is None),
         node=SimpleNamespace(leader=leader),
         settings=SimpleNamespace(node_id="n1"),
         peers=SimpleNamespace(voters={"n1", "n2", "n3"}),
@@ -33,8 +34,8 @@ def cluster(*, agreed=None, finalized=1000, interval=24, digests="", repairs=(),
     judge = IntegrityMonitor(group, SimpleNamespace(results=results), interval * HOUR)
     (check,) = group.checks
     check()
-    if finalized is not None:
-        replica.view.format_version, replica.clock.monotonic = 3, lambda: NOW - HOUR * finalized
+    if joined is not None:
+        replica.conf_state.members, replica.clock.monotonic = ("n1",), lambda: NOW - HOUR * joined
         check()
     replica.clock.monotonic = lambda: NOW
     check()
@@ -52,11 +53,11 @@ def warnings(**case):
         ({"agreed": 49}, True),
         ({"agreed": 49, "interval": 0}, False),
         ({"agreed": 49, "leader": "n2"}, False),
-        ({"agreed": 500, "finalized": 5}, False),
-        ({"agreed": 500, "finalized": 7}, True),
-        ({"finalized": None}, False),
-        ({"finalized": 47}, False),
-        ({"finalized": 49}, True),
+        ({"agreed": 500, "joined": 5}, False),
+        ({"agreed": 500, "joined": 7}, True),
+        ({"joined": None}, False),
+        ({"joined": 47}, False),
+        ({"joined": 49}, True),
     ],
 )
 def test_when_a_comparison_is_overdue(case, overdue):
@@ -81,7 +82,7 @@ def test_the_lines_of_status_and_doctor():
         "data: all members agreed 3 hours ago",
         "data: n1 was repaired 5 hours ago: a bad page",
     ]
-    assert list(integrity_lines(cluster(finalized=None, repairs=[721]), NOW)) == [
+    assert list(integrity_lines(cluster(joined=None, repairs=[721]), NOW)) == [
         "data: no regular comparison has succeeded yet (normal in a new cluster)",
         "data: records still lack checksums on n1",
     ]

@@ -10,10 +10,12 @@ from elastickv.admin.notices import notices
 from elastickv.admin.playbooks import Playbooks
 from elastickv.config import WITHOUT_TLS
 from elastickv.network.nodes import Cause
+from elastickv.problems import Code, Problem
 from tests.kit.fakes.reports import report, silent, three
 
 NOW = 1_800_000_000.0
 DAY = 86400.0
+RENEWAL_IS_DUE = {"certificate_renewal_due": NOW - 2 * DAY}
 
 
 def texts(**changes: Any) -> list[tuple[str, str]]:
@@ -22,16 +24,32 @@ def texts(**changes: Any) -> list[tuple[str, str]]:
 
 
 def test_a_healthy_cluster_needs_no_attention() -> None:
-    assert texts(n1=report("n1", backup_verified=NOW - DAY, certificate_expires=NOW + 30 * DAY)) == []
+    assert (
+        texts(
+            n1=report(
+                "n1", backup_verified=NOW - DAY, certificate_expires=NOW + 30 * DAY, certificate_renewal_due=NOW + DAY
+            )
+        )
+        == []
+    )
 
 
 @pytest.mark.parametrize(
     ("reason", "remedy"),
     [
-        ("the leader n1 has no space for a snapshot, because its state grows", "The leader's database file grows"),
-        ("the leader n1 cannot create a snapshot: Input/output error", "Check the disk of the leader"),
-        ("it has no space for the snapshot: 57 MiB are needed", "The disk of the member is too small"),
-        ("it has acknowledged no entry for 12 s", "Read the log of the member"),
+        (
+            Problem(Code.LEADER_LACKS_SPACE, "the leader n1 has no space for a snapshot, because its state grows"),
+            "The leader's database file grows",
+        ),
+        (
+            Problem(Code.SNAPSHOT_NOT_CREATED, "the leader n1 cannot create a snapshot: Input/output error"),
+            "Check the disk of the leader",
+        ),
+        (
+            Problem(Code.MEMBER_LACKS_SPACE, "it has no space for the snapshot: 57 MiB are needed"),
+            "The disk of the member is too small",
+        ),
+        (Problem(Code.NOT_ACKNOWLEDGING, "it has acknowledged no entry for 12 s"), "Read the log of the member"),
     ],
 )
 def test_a_member_that_cannot_catch_up(reason: str, remedy: str) -> None:
@@ -45,13 +63,15 @@ def test_a_member_that_cannot_catch_up(reason: str, remedy: str) -> None:
 
 
 def test_an_excluded_node_has_one_remedy() -> None:
-    leader = report("n1", cannot_catch_up={"n3": "it has not answered the leader for 12 s"})
-    ((text, _),) = texts(n1=leader, n3=report("n3", problem="amnesiac: its disk is new"))
+    leader = report(
+        "n1", cannot_catch_up={"n3": Problem(Code.NOT_ANSWERING, "it has not answered the leader for 12 s")}
+    )
+    ((text, _),) = texts(n1=leader, n3=report("n3", problem=Problem(Code.AMNESIAC, "amnesiac: its disk is new")))
     assert text.startswith("n3 reports: amnesiac")
 
 
 def test_a_wrong_cluster_time_is_not_blamed_on_the_clocks_that_agree() -> None:
-    differs = {"warnings": ["clock: it differs"]}
+    differs = {"warnings": [Problem(Code.WRONG_CLOCK, "clock: it differs")]}
     leader = report("n1", time_error_seconds=28_799.9, agreeing_clocks=["n1", "n2"], **differs)
     assert texts(n1=leader, n2=report("n2", **differs), n3=report("n3", **differs)) == [
         ("the cluster time is 8.0 hours ahead of the clocks of n1, n2, which agree", "elastickv correct-time"),
@@ -73,10 +93,14 @@ def test_a_dead_node() -> None:
 @pytest.mark.parametrize(
     ("changes", "text", "command"),
     [
-        ({"certificate_expires": NOW + 3.5 * DAY}, "the certificate of n2 expires in 3 days", ".certificates"),
-        ({"certificate_expires": NOW - DAY}, "the certificate of n2 has expired", ".certificates"),
         (
-            {"certificate_expires": NOW + DAY, "certificate_authority": "Root"},
+            {**RENEWAL_IS_DUE, "certificate_expires": NOW + 3.5 * DAY},
+            "the certificate of n2 expires in 3 days",
+            ".certificates",
+        ),
+        ({**RENEWAL_IS_DUE, "certificate_expires": NOW - DAY}, "the certificate of n2 has expired", ".certificates"),
+        (
+            {**RENEWAL_IS_DUE, "certificate_expires": NOW + DAY, "certificate_authority": "Root"},
             'the certificate of the CA "Root" in the chain of n2 expires in 1 day',
             "",
         ),
@@ -99,7 +123,11 @@ def test_a_dead_node() -> None:
         ),
         ({"disk_bytes": 10**11, "disk_free_bytes": 8 * 10**9}, "n2 has 8.0 GB of free disk space, 8 % of the disk", ""),
         ({"lag": 12_345}, "n2 has not applied the last 12,345 entries of the log yet", ""),
-        ({"warnings": ["clock: it is wrong"]}, "n2: clock: it is wrong", "timedatectl set-ntp true"),
+        (
+            {"warnings": [Problem(Code.WRONG_CLOCK, "clock: it is wrong")]},
+            "n2: clock: it is wrong",
+            "timedatectl set-ntp true",
+        ),
     ],
 )
 def test_warnings(changes: dict[str, Any], text: str, command: str) -> None:
@@ -110,13 +138,13 @@ def test_warnings(changes: dict[str, Any], text: str, command: str) -> None:
 
 
 def test_a_warning_of_several_nodes_is_shown_once() -> None:
-    same = {"warnings": ["the setting is wrong"]}
+    same = {"warnings": [Problem(Code.DOUBTFUL_SETTING, "the setting is wrong")]}
     assert texts(n1=report("n1", **same), n3=report("n3", **same)) == [("n1, n3: the setting is wrong", "")]
 
 
 def test_an_upgrade_that_can_be_finalized() -> None:
-    leader = report("n1", format_version=1, next_format_version=2, upgrade_obstacle="")
-    assert texts(n1=leader) == [("the upgrade to 2 can be finalized with `elastickv finalize`", "elastickv finalize")]
+    leader = report("n1", format_version=7, next_format_version=8, upgrade_obstacle="")
+    assert texts(n1=leader) == [("the upgrade to 8 can be finalized with `elastickv finalize`", "elastickv finalize")]
 
 
 def test_nodes_without_tls_cause_one_warning_with_the_first_step_to_tls() -> None:
@@ -161,7 +189,8 @@ def test_running_nodes_without_a_leader_need_not_be_started():
     [([], WARNING, ""), (["no messages", "n2 cannot reach n3: why"], PROBLEM, "n2 is not ready: no messages; ")],
 )
 def test_a_link_fault_is_a_problem_if_the_node_is_not_ready(reasons, level, start):
-    reports = three(n2=missing_n3("n2", "large_packets", not_ready=reasons))
+    node = missing_n3("n2", "large_packets", not_ready=reasons)
+    reports = three(n2=node | {"not_ready_faults": node["link_faults"] if reasons else []})
     (found,) = notices(reports, problems(reports), NOW)
     assert (found.level, found.text) == (level, f"{start}n2 cannot reach n3: why")
     assert "MTU" in found.remedy
@@ -169,7 +198,7 @@ def test_a_link_fault_is_a_problem_if_the_node_is_not_ready(reasons, level, star
 
 
 def test_the_problem_of_an_excluded_node_is_not_repeated():
-    excluded = report("n3", problem="removed: by n1", not_ready=["removed: by n1"])
+    excluded = report("n3", problem=Problem(Code.REMOVED, "removed: by n1"), not_ready=["removed: by n1"])
     ((text, _),) = texts(n2=missing_n3("n2", "refused"), n3=excluded)
     assert text == "n3 reports: removed: by n1"
 
@@ -177,8 +206,16 @@ def test_the_problem_of_an_excluded_node_is_not_repeated():
 @pytest.mark.parametrize(
     ("problem", "remedy", "otherwise"),
     [
-        ("damaged: a zeroed page", "The node repairs itself", "`elastickv recover --discardDamaged`."),
-        ("disk broken: the disk refused a write: Input/output error", "Check the disk", "replace the node afterwards."),
+        (
+            Problem(Code.DAMAGED, "damaged: a zeroed page"),
+            "The node repairs itself",
+            "`elastickv recover --discardDamaged`.",
+        ),
+        (
+            Problem(Code.DISK_BROKEN, "disk broken: the disk refused a write: Input/output error"),
+            "Check the disk",
+            "replace the node afterwards.",
+        ),
     ],
 )
 def test_a_node_with_a_bad_disk_is_not_intact(problem: str, remedy: str, otherwise: str) -> None:

@@ -40,7 +40,10 @@ def test_the_three_ways_for_a_dead_node(
 
 def test_every_offered_playbook_exists_and_gets_the_inventory(tmp_path: Path) -> None:
     playbooks = note_playbooks(tmp_path)
-    reports = three(n2=report("n2", version="1.1", certificate_expires=1.0, backup_verified=1.0), n3=silent("n3"))
+    reports = three(
+        n2=report("n2", version="1.1", certificate_expires=1.0, certificate_renewal_due=1.0, backup_verified=1.0),
+        n3=silent("n3"),
+    )
     found = [*notices(reports, problems(reports), 1e9, playbooks), *about_members(reports, playbooks)]
     assert [each.command.removeprefix(f"{PROGRAM} ").split()[0] for each in found] == [
         f"elastickv.cluster.{name}" for name in ("start", "certificates", "backup", "site")

@@ -141,7 +141,7 @@ class World:
         leader = await self.cluster.leader()
         cluster_id = leader.group.replica.data_dir.cluster_id
         if self.follower is None:
-            self.follower = Follower(self.store.lock(cluster_id, self.rng.choice([3, 3, 4])), self.schedule)
+            self.follower = Follower(self.store.lock(cluster_id), self.schedule)
         follower = self.follower
         nodes = self.rng.sample(list(self.cluster.running.values()), 3)
         if (backup := follower.backup) is not None and not backup.ended:

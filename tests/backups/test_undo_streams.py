@@ -102,24 +102,6 @@ def test_a_stream_comes_back_as_it_was(world, monkeypatch, pending_at_once):
     assert world.future("s") == future
 
 
-def test_an_older_format_gets_all_but_the_idempotent_ids_and_the_operator_is_told(world, capsys):
-    before = world.shown("s")
-    world.store.view.format_version = 3
-    code, text = world.undo()
-    assert (code, '1 restored without some details: "s"' in text) == (1, True)
-    assert ("needs format version 4" in text, "--acceptLoss stream-details" in capsys.readouterr().err) == (True, True)
-    assert world.shown("s") == before | {b"pids-tracked": 0, b"iids-tracked": 0}
-
-
-def test_an_older_format_lacks_nothing_once_the_idempotent_ids_are_forgotten(world):
-    world.say("XGROUP DELCONSUMER s g second")
-    world.store.clock.advance(86400)
-    before = world.seen()
-    world.store.view.format_version = 3
-    assert world.undo()[0] == 0
-    assert world.seen() == before
-
-
 @pytest.mark.parametrize("pattern", ["plain", "pl\\ain"])
 def test_an_exact_name_is_undone_without_a_scan(world, monkeypatch, pattern):
     world.keep_past()

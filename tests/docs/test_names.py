@@ -42,7 +42,7 @@ def flags(subcommand):
 
 
 def flag_names(*subcommands):
-    return {"help", *(name for each in subcommands for flag in flags(each) for name in (flag.name, flag.old_name))}
+    return {"help", *(flag.name for each in subcommands for flag in flags(each))}
 
 
 @cache

@@ -86,7 +86,6 @@ def test_outcomes_are_counted_separately() -> None:
     ]
     writes = figures(recording(operations), check(operations))["writes"]
     assert (writes["acknowledged"], writes["failed"], writes["unknown"]) == (10, 1, 1)
-    assert (writes["refused"], writes["not_applied"]) == (1, 0)
 
 
 def test_phases_begin_with_events() -> None:
@@ -148,7 +147,6 @@ def test_the_timeline_counts_everything_once() -> None:
     assert sum(line["writes"]["acknowledged"]) == 333
     assert sum(line["reads"]["acknowledged"]) == 143
     assert sum(line["writes"]["failed"]) == 1
-    assert line["writes"]["refused"] == line["writes"]["failed"]
     assert len(line["writes"]["p99"]) <= 240
 
 

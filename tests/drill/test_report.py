@@ -159,7 +159,7 @@ def test_invalid_events_are_shown_as_notes() -> None:
         (["mark", "--out", "{drill}", "--text", "x", "--kind", "y"], "must be one of fault, repair, note"),
         (["--out", "{drill}"], "already contains a drill"),
         (["--out", "{empty}", "--clients", "0", "--roaming", "0"], "no requests would be sent"),
-        (["--out", "{empty}", "--redisPassFile", "/nowhere"], "the file cannot be read"),
+        (["--out", "{empty}", "--redisRequirePassFile", "/nowhere"], "the file cannot be read"),
         (["--address", "0.0.0.0:1"], "cannot connect to"),
     ],
 )

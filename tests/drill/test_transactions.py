@@ -40,7 +40,7 @@ def drill(valkey, tmp_path, monkeypatch):
     """Runs a drill until its transactions meet a condition, and returns its exit code and their figures."""
     monkeypatch.setattr(transaction_clients, "round_seconds", lambda pause: 0.03)
 
-    async def run(until, *flags, requests=unchanged, replies=unchanged, atomic=True):
+    async def run(until, *flags, requests=unchanged, replies=unchanged):
         async def serve(reader, writer):
             from_server, to_server = await asyncio.open_connection(valkey.host, valkey.port)
             await asyncio.gather(pump(reader, to_server, requests), pump(from_server, writer, replies))
@@ -48,8 +48,7 @@ def drill(valkey, tmp_path, monkeypatch):
         async with grpc_node() as node, await asyncio.start_server(serve, "127.0.0.1", 0) as proxy:
             redis = f"127.0.0.1:{proxy.sockets[0].getsockname()[1]}"
             member = replace(node.control.status().members[0], address=node.address, redis_address=redis)
-            facts = {"atomic_transactions": True} if atomic else {}
-            node.control.become(node_id=member.id, members=(member,), facts=facts)
+            node.control.become(node_id=member.id, members=(member,))
             words = ["drill", f"--address={node.address}", f"--out={tmp_path}", "--duration=60s", "--keyLifetime=0.3s"]
             running = asyncio.create_task(asyncio.to_thread(cli.main, [*words, *flags]))
             while not running.done():
@@ -79,11 +78,11 @@ async def test_lost_requests_and_replies_cause_no_alarm(drill):
     assert enough(found)
 
 
-async def test_half_transactions_are_found_also_on_an_old_release(drill, capsys):
+async def test_half_transactions_are_found(drill, capsys):
     def with_wrong_end(data):
         return data.replace(b"INCR", b"DECR") if data.endswith(b"pair-b\r\n") else data
 
-    code, found = await drill(lambda found: found["half"], requests=with_wrong_end, atomic=False)
+    code, found = await drill(lambda found: found["half"], requests=with_wrong_end)
     assert code == 1
     assert f"failed: half transactions: {found['half']}\n" in capsys.readouterr().out
 
@@ -97,11 +96,9 @@ async def test_lost_updates_in_the_large_string_are_found(drill, capsys):
     assert f"failed: lost updates: {found['lost_updates']}\n" in capsys.readouterr().out
 
 
-@pytest.mark.parametrize(("mode", "reason"), [("auto", "a release with known faults"), ("off", "is off")])
-async def test_an_old_release_can_be_spared(drill, tmp_path, mode, reason):
-    code, found = await drill(lambda found: found["unchecked"], f"--transactions={mode}", atomic=False)
-    assert code == 0
-    assert reason in found["unchecked"]
+async def test_transactions_can_be_turned_off(drill, tmp_path):
+    code, found = await drill(lambda found: found["unchecked"], "--transactions=off")
+    assert (code, found["unchecked"]) == (0, "--transactions is off")
     assert recording.load(tmp_path).transactions == []
 
 
@@ -111,7 +108,7 @@ async def test_a_restricted_user(drill, valkey, tmp_path, further):
         rules = f"on >secret ~drill:* +get +set +incr +del +watch +multi +exec {further}"
         client.execute_command("ACL", "SETUSER", "tester", *rules.split())
     (tmp_path / "password").write_text("secret")
-    flags = "--redisUser=tester", f"--redisPassFile={tmp_path / 'password'}", "--maxFailed=0", "--maxUnknown=0"
+    flags = "--redisUser=tester", f"--redisRequirePassFile={tmp_path / 'password'}", "--maxFailed=0", "--maxUnknown=0"
     code, found = await drill(lambda found: found["unchecked"] or (found["long"] and found["watched"]), *flags)
     assert code == 0
     assert ("lacks a permission: NOPERM" in found["unchecked"]) == (not further)

@@ -8,6 +8,7 @@ import subprocess
 import sys
 import time
 from contextlib import closing
+from dataclasses import replace
 from itertools import count
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -39,6 +40,17 @@ from tests.kit.bucket_archives import CLUSTER, PASSWORD, add_backup, append, emp
 from tests.kit.certificates import Authority
 from tests.kit.faulty_link import link_to
 from tests.kit.object_storage import BUCKET, READ_ONLY_KEYS, seaweedfs
+
+MERGED_IN_FORMAT_3 = bytes.fromhex(
+    "617263686976650ac108f695cea50baa74000000000000000000000000000000000000000000000000000000000000000a00000000000000"
+    "0100000000000000000000000100000001000000000000001b000000000000000022016b2a10736563726574206f66206120757365723080"
+    "80e0d702617263686976650a97992ff561bccc4574000000000000000000000000000000000000000000000000000000000000000b000000"
+    "000000000100000000000000000000000100000001000000000000001b000000000000000022016b2a10736563726574206f662061207573"
+    "657230808080f702617263686976650a615ff898cc6d8f7b7400000000000000000000000000000000000000000000000000000000000000"
+    "0c000000000000000100000000000000000000000100000001000000000000001b000000000000000022016b2a10736563726574206f6620"
+    "612075736572308080a09603"
+)
+"""What an archiver of format 3 made of the objects of `append(writer, 11, 12, 13)`, before their encryption."""
 
 
 @pytest.fixture(scope="module")
@@ -274,10 +286,9 @@ def test_a_damaged_end_begins_a_new_timeline(place):
     assert writer.timeline.number == 2
 
 
-@pytest.mark.parametrize(("format_version", "folder"), [(3, "/entries/"), (4, "/merged/")])
-def test_small_objects_are_merged_also_while_they_are_read(format_version, folder, place, monkeypatch):
+def test_small_objects_are_merged_also_while_they_are_read(place, monkeypatch):
     monkeypatch.setattr(bucket_writer, "_MERGE_COUNT", 10)
-    writer = place.begun(format_version=format_version)
+    writer = place.begun()
     append(writer, *range(11, 46))
     deletions = iter(range(3))
     place.proxy.fault = lambda method, _: 403 if method == "DELETE" and next(deletions, None) is None else None
@@ -295,19 +306,19 @@ def test_small_objects_are_merged_also_while_they_are_read(format_version, folde
 
     writer.append(20, encode_entries(20, 1, [entry(21, b"late, and of another history")]))
     assert place.restored()[1] == found
-    place.server.delete(place.names(folder)[0])
+    place.server.delete(place.names("/merged/")[0])
     with pytest.raises(Corruption, match="lacks the log entries 11 to 20"):
         place.restored()
 
 
 def test_merged_entries_are_not_listed_again_and_large_ones_are_not_copied(place, monkeypatch):
-    """The timeline begins in format 3, and the cluster is finalized."""
+    """The timeline begins in format 3, whose archivers left merged objects among the others."""
     monkeypatch.setattr(bucket_writer, "_MERGE_COUNT", 3)
-    former = place.begun(format_version=3)
-    append(former, *range(11, 16))
-    former.clean_up()
-    former.close()
-    writer, large = place.store().lock(CLUSTER, 4), entry(16, bytes(2 << 20))
+    former = place.begun()
+    former._bucket.put(f"{former.timeline.folder}entries/{10:016}-{13:016}", MERGED_IN_FORMAT_3)
+    append(former, 14, 15)
+    former._write_head(replace(former._head, writer="", format_version=3))
+    writer, large = place.store().lock(CLUSTER), entry(16, bytes(2 << 20))
     writer.append(15, encode_entries(15, 1, [large]))
     append(writer, *range(17, 22))
     writer.clean_up()
@@ -326,8 +337,6 @@ def test_merged_entries_are_not_listed_again_and_large_ones_are_not_copied(place
     writer.clean_up()
     assert len(place.names("/entries/") + place.names("/merged/")) == 1
     assert place.restored() == (b"newer", [entry(21)])
-    writer.close()
-    place.store().lock(CLUSTER, 3)  # a node that lags
     assert read_head(writer._bucket, CLUSTER)[0].format_version == 4
 
 
@@ -373,11 +382,11 @@ def test_a_damaged_last_object_is_reported(place):
 def test_a_process_that_reports_to_the_cluster_keeps_the_lock_without_a_request(place, monkeypatch):
     place.begun()
     store = place.store()
-    assert store.lock(CLUSTER, 4) is None
+    assert store.lock(CLUSTER) is None
     monkeypatch.setattr(bucket_store, "_LOCK_SECONDS", 0)
     place.proxy.requests.clear()
-    assert (store.lock(CLUSTER, 4, in_use=True), place.proxy.requests) == (None, [])
-    assert store.lock(CLUSTER, 4) is not None
+    assert (store.lock(CLUSTER, in_use=True), place.proxy.requests) == (None, [])
+    assert store.lock(CLUSTER) is not None
 
 
 def test_old_objects_and_abandoned_parts_are_deleted(place, monkeypatch):

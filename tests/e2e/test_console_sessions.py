@@ -189,7 +189,11 @@ def test_a_page_that_the_browser_keeps_for_back_is_empty_and_loads_again(page: P
 
 def test_an_open_report_ends_with_the_session(page: Page, node: Node, tmp_path: Path) -> None:
     (tmp_path / "password").write_text(PASSWORD)
-    flags = [f"--address={node.address}", f"--raftDataDir={node.data_dir}", f"--redisPassFile={tmp_path}/password"]
+    flags = [
+        f"--address={node.address}",
+        f"--raftDataDir={node.data_dir}",
+        f"--redisRequirePassFile={tmp_path}/password",
+    ]
     drill = [sys.executable, "-m", "elastickv", "drill", "--duration=300ms", f"--out={tmp_path}/drill", *flags]
     assert "report:" in subprocess.run(drill, capture_output=True, text=True, check=False).stdout
     show_the_secret(page, node)

@@ -214,7 +214,7 @@ def test_ceph_and_digitalocean_accept_an_etag_only_without_its_quotes(place):
     assert checked(place)["quoted_etags"] is False
     store = place.store()
     store.prepare()
-    writer = store.lock(CLUSTER, 4)
+    writer = store.lock(CLUSTER)
     writer.discard_timeline()
     add_backup(writer, 10, b"value")
     writer.note(Status(10, 10, 20_000))
@@ -347,7 +347,7 @@ def test_objects_are_compressed_before_they_are_encrypted(name, request, monkeyp
             objects = place.server.client.list_objects_v2(Bucket=VERSIONED, Prefix=f"{place.prefix}/")["Contents"]
             return sum(listed["Size"] for listed in objects if part in listed["Key"])
 
-        writer = place.begun(format_version=7)
+        writer = place.begun()
         append(writer, 11)
         entries[0] = entry(11)
         follow(writer, *entries[:2])

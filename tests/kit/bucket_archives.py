@@ -39,9 +39,9 @@ class Place:
     def names(self, part):
         return [name for name in self.server.names(f"{self.prefix}/") if part in name]
 
-    def begun(self, cluster_id=CLUSTER, value=b"value", format_version=4):
+    def begun(self, cluster_id=CLUSTER, value=b"value"):
         """Return the writer of a timeline that has a backup at index 10."""
-        writer = self.store().lock(cluster_id, format_version)
+        writer = self.store().lock(cluster_id)
         writer.discard_timeline()
         add_backup(writer, 10, value)
         return writer

@@ -13,7 +13,6 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import Since
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import MAX_ENGINE_KEY, prefix_end
 from elastickv.kv.raw_kv import transactions
@@ -41,6 +40,21 @@ VALUES = st.one_of(
 BOUNDS = st.one_of(st.just(b""), KEYS, st.just(b"z" * (raw.MAX_KEY_BYTES + 9)), st.binary(max_size=3))
 
 
+DELETED_IN_FORMAT_5 = {
+    bytes.fromhex("6800016bfe74301a97ffffff"): bytes.fromhex("0131"),
+    bytes.fromhex("70018bcfe568000001"): bytes.fromhex("018bcfe5680000006b"),
+    bytes.fromhex("726b"): bytes.fromhex("018bcfe568000001018bcfe56800000000"),
+}
+"""The records of a `FakeView` of format 5, after the key k got the value 1 and was deleted."""
+
+
+def move_tombstones_among_current_records(view: View) -> None:
+    for key, record in list(view.scan(b"", b"")):
+        if key[:1] == raw.TOMBSTONE:
+            view.delete(key)
+            view.put(raw.CURRENT + key[1:], record)
+
+
 @dataclass
 class Model:
     """Every version of every key, oldest first."""
@@ -64,12 +78,11 @@ class RawMachine(RuleBasedStateMachine):
         self.model = Model()
         self.stamps = [0]
         self.horizon = 0
-        self.view.format_version = Since.SEPARATE_TOMBSTONES - 1
         self.thresholds = THRESHOLDS.changed_raw_keys, THRESHOLDS.raw_changes_per_tombstone
 
     @rule()
-    def finalize(self) -> None:
-        self.view.format_version = Since.SEPARATE_TOMBSTONES
+    def store_tombstones_as_before_format_6(self) -> None:
+        self.view.run(move_tombstones_among_current_records)
 
     @rule(keys=st.sampled_from([0, 2, 256]), changes=st.sampled_from([1, 2, 16]))
     def choose_how_scans_find_tombstones(self, keys: int, changes: int) -> None:
@@ -334,7 +347,6 @@ def test_a_scan_fails_when_its_result_is_too_large() -> None:
 @pytest.mark.parametrize("reverse", [False, True])
 def test_a_scan_of_the_present_or_of_a_recent_timestamp_visits_no_older_tombstone(reverse: bool) -> None:
     view = FakeView()
-    view.format_version = Since.SEPARATE_TOMBSTONES
     keys = [b"job %04d" % number for number in range(1000)]
     view.run(lambda v: raw.write_all(v, dict.fromkeys(keys, b"waits")))
     before_deletions = view.last_timestamp
@@ -356,7 +368,6 @@ def test_a_scan_of_the_present_or_of_a_recent_timestamp_visits_no_older_tombston
 @pytest.mark.parametrize("seed", range(15))
 def test_pages_find_each_key_that_is_deleted_during_the_scan(seed: int, reverse: bool) -> None:
     rng, view = Random(seed), FakeView()
-    view.format_version = Since.SEPARATE_TOMBSTONES
     THRESHOLDS.changed_raw_keys, THRESHOLDS.raw_changes_per_tombstone = rng.choice([3, 20, 200]), rng.choice([1, 3])
     keys = [b"%03d" % number for number in range(120)]
 
@@ -377,12 +388,16 @@ def test_pages_find_each_key_that_is_deleted_during_the_scan(seed: int, reverse:
     assert pairs == expected
 
 
-def test_a_tombstone_stays_among_the_current_records_until_the_upgrade_is_finalized() -> None:
+def test_a_tombstone_of_format_5_is_read_and_purged() -> None:
     view = FakeView()
-    view.format_version = 5
-    view.run(lambda v: raw.put(v, b"k", b"1"))
+    written = view.run(lambda v: raw.put(v, b"k", b"1"))
     view.run(lambda v: raw.delete(v, b"k"))
-    assert {key[:1] for key in view.dump()} - {b"m"} == {raw.CURRENT, raw.VERSION, raw.PURGE}
+    view.run(move_tombstones_among_current_records)
+    assert view.dump() == DELETED_IN_FORMAT_5
+    assert (raw.get(view, b"k", 0), raw.get(view, b"k", written)) == (None, b"1")
+    assert raw.scan(view, b"", b"", 10).pairs == []
+    view.run(partial(raw.purge, before_ts=written + 1, limit=10))
+    assert {key[:1] for key in view.dump()} == {b"m"}
 
 
 def test_versions_of_keys_with_a_common_prefix_are_separate() -> None:
@@ -399,7 +414,6 @@ def test_versions_of_keys_with_a_common_prefix_are_separate() -> None:
 
 def test_only_the_last_deletion_of_a_key_has_a_tombstone() -> None:
     view = FakeView()
-    view.format_version = Since.SEPARATE_TOMBSTONES
     written = view.run(partial(raw.put, key=b"k", value=b"1"))
     assert raw.find_tombstone(view, b"k", written) is None
     deleted = view.run(partial(raw.write_all, values={b"k": None}))

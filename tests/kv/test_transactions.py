@@ -27,7 +27,6 @@ class Client:
     def __init__(self) -> None:
         self.clock = ManualClock()
         self.view = FakeView(self.clock)
-        self.view.format_version = 2
         self.retention_ms = RETENTION_MS
 
     def begin(self) -> int:

@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from elastickv.legacy_messages import codes_of
 from elastickv.long_work import Progress
 from elastickv.observability.health import HEALTHY, Health, liveness, readiness
 from elastickv.observability.status import ClusterStatus, work_of
@@ -29,24 +28,32 @@ def test_a_leader_needs_no_contact_to_itself(status: MakeStatus) -> None:
 
 
 @pytest.mark.parametrize(
-    ("changes", "reason"),
+    ("changes", "reason", "code"),
     [
-        ({"role": "shutdown"}, "has shut down"),
-        ({"leader_id": ""}, "no leader is known"),
-        ({"last_contact_seconds": 3.1}, 'the last message from the leader "n1" was received 3.1 s ago'),
-        ({"last_contact_seconds": None}, 'this node has not received a message from the leader "n1" yet'),
-        ({"members": (), "cluster_id": "", **UNLED}, "does not belong to a cluster yet"),
-        ({"members": (), **UNLED}, "no leader is known"),
-        ({"problem": Problem(Code.DISK_FULL, "disk full")}, "disk full"),
-        ({"pending_entries": 1001}, "1001 committed entries are not applied yet"),
+        ({"role": "shutdown"}, "has shut down", Code.STOPPING),
+        ({"leader_id": ""}, "no leader is known", Code.NO_MAJORITY),
+        (
+            {"last_contact_seconds": 3.1},
+            'the last message from the leader "n1" was received 3.1 s ago',
+            Code.NO_LINK_TO_LEADER,
+        ),
+        (
+            {"last_contact_seconds": None},
+            'this node has not received a message from the leader "n1" yet',
+            Code.NO_LINK_TO_LEADER,
+        ),
+        ({"members": (), "cluster_id": "", **UNLED}, "does not belong to a cluster yet", Code.NO_CLUSTER),
+        ({"members": (), **UNLED}, "no leader is known", Code.NO_MAJORITY),
+        ({"problem": Problem(Code.DISK_FULL, "disk full")}, "disk full", Code.DISK_FULL),
+        ({"pending_entries": 1001}, "1001 committed entries are not applied yet", Code.APPLYING_LOG),
     ],
 )
-def test_not_ready(status: MakeStatus, changes: dict[str, Any], reason: str) -> None:
+def test_not_ready(status: MakeStatus, changes: dict[str, Any], reason: str, code: Code) -> None:
     health = ready(status(**changes))
     assert not health.ok
     assert len(health.reasons) == 1
     assert reason in health.reasons[0]
-    assert [health.reasons[0].code] == codes_of({"not_ready": health.reasons})["not_ready_codes"], "as for older nodes"
+    assert health.reasons[0].code is code
 
 
 @pytest.mark.parametrize("changes", [{"members": ()}, {"node_id": "n9"}], ids=["snapshot", "log"])
@@ -62,7 +69,6 @@ def test_a_new_member_is_catching_up_until_the_data_says_that_it_is_a_member(sta
 def test_a_node_to_which_no_leader_sends_is_not_a_member(status):
     reasons = ready(status(node_id="n9", **UNLED)).reasons
     assert [reason.code for reason in reasons] == [Code.NOT_MEMBER, Code.NO_MAJORITY]
-    assert codes_of({"not_ready": reasons})["not_ready_codes"] == [reason.code for reason in reasons]
 
 
 def test_a_node_with_a_problem_that_a_restart_does_not_solve_is_live(status: MakeStatus) -> None:

@@ -108,7 +108,6 @@ def purge_tables(store):
 @pytest.fixture
 def dynamo():
     store = DynamoStore()
-    store.view.format_version = 6
     create_table(store, "other")
     put_items(store, "other", 400)
     return store

@@ -18,7 +18,7 @@ class Judged:
 
     def __init__(self):
         self.control, self.network, self.obstacles = FakeControl(), FakeNetwork(), []
-        self.relay = SimpleNamespace(usable=True, works=True, is_leader=False)
+        self.relay = SimpleNamespace(works=True, is_leader=False)
         members = tuple(MemberStatus(name, f"{name}:1", True, "", False) for name in ("n1", "n2", "n3"))
         self.control.become(role="follower", leader_id="n2", last_contact_seconds=0.1, members=members)
         for other in ("n2", "n3"):
@@ -74,9 +74,8 @@ async def test_a_lost_leader_counts_at_once_and_the_next_one_gets_its_time(node)
     assert node.reasons() == []
 
 
-async def test_one_failed_direction_and_a_format_without_the_relay_are_no_obstacles(node):
+async def test_one_failed_direction_is_no_obstacle(node):
     node.network.link_faults.append(LinkFault("n1", "n2", Cause.REFUSED, "refused"))
-    node.relay.usable = node.relay.works = False
     assert node.reasons(10) == []
 
 

@@ -4,7 +4,6 @@ import pytest
 
 from elastickv.errors import Fault, KvError
 from elastickv.problems import Code
-from elastickv.redis_api.client.forwarding.forwarder import OVER_OUTPUT_LIMIT
 from elastickv.relay import frames
 from elastickv.relay.client import Request
 from tests.kit.clusters.redis_cluster import RedisCluster
@@ -168,23 +167,6 @@ async def test_a_failure_has_its_code_whatever_its_message(nodes):
     nodes.arrived[-1].fail(KvError(Fault.PERMISSION_DENIED, "reworded", code=Code.OVER_OUTPUT_LIMIT))
     await until_idle()
     assert (caller.results, caller.error.code) == ([Fault.PERMISSION_DENIED], Code.OVER_OUTPUT_LIMIT)
-
-
-@pytest.mark.parametrize(
-    ("code", "message", "released"),
-    [
-        (
-            Code.DROPPED,
-            frames.DROPPED,
-            b"the request or its reply was dropped, because clients have used up the memory of a node",
-        ),
-        (Code.OVER_OUTPUT_LIMIT, OVER_OUTPUT_LIMIT, b"the reply exceeds client-output-buffer-limit"),
-    ],
-)
-async def test_before_format_4_a_failure_has_the_bytes_of_earlier_releases(code, message, released):
-    head = frames.failure_head(KvError(Fault.PERMISSION_DENIED, message, code=code), 3)
-    assert (head, message.encode()) == (b"PERMISSION_DENIED", released)
-    assert frames.read_failure(b"PERMISSION_DENIED", released).code is code
 
 
 async def test_a_request_that_is_withdrawn_after_its_answer_was_dropped_gets_no_result(nodes):

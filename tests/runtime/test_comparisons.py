@@ -4,7 +4,7 @@ import asyncio
 import mmap
 import random
 import struct
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import closing
 from dataclasses import dataclass, field
 from math import inf
@@ -12,7 +12,6 @@ from pathlib import Path
 
 import pytest
 
-from elastickv.formats import FormatRange
 from elastickv.runtime import group
 from elastickv.runtime.comparing import comparisons, leading
 from elastickv.runtime.comparing.records import BEGIN_KEY, RESULTS_KEY, Range, Results
@@ -51,10 +50,10 @@ class Ranges:
 def ranges(monkeypatch: pytest.MonkeyPatch) -> Ranges:
     seen, read_range = Ranges(), comparisons.read_range
 
-    async def watch(replica, state: PastState, wanted: Range, advance: Callable[[int], None]):
+    async def watch(replica, state: PastState, wanted: Range):
         seen.read.append((replica.settings.node_id, wanted.start))
         await eventually(lambda: seen.held_from is None or wanted.start < seen.held_from or state.stop.is_set())
-        return await read_range(replica, state, wanted, advance)
+        return await read_range(replica, state, wanted)
 
     monkeypatch.setattr(comparisons, "read_range", watch)
     monkeypatch.setattr(group, "_CHECK_SECONDS", 0.03)
@@ -236,31 +235,24 @@ def hide_last_record_of_page(file: Path, record: bytes) -> None:
     file.write_bytes(content)
 
 
-async def test_a_cluster_of_format_5_writes_the_records_of_that_format(tmp_path: Path, ranges: Ranges) -> None:
-    formats = dict.fromkeys(("n1", "n2", "n3"), FormatRange(1, 5))
-    cluster = GroupCluster(tmp_path, formats=formats, compare_interval=86400)
-    await cluster.start()
-    try:
-        await fill(cluster)
-        await begin(cluster)
-        node = await cluster.leader()
-        await eventually(lambda: node.comparisons.results.agreed_ms)
-        began_ms, digests = node.comparisons.results.began_ms, node.comparisons.results.digests
-        assert await cluster.get(BEGIN_KEY) == began_ms.to_bytes(8)
-        listed = ",".join(f'"{member}":"{digest}"' for member, digest in digests.items())
-        expected = f'{{"began_ms":{began_ms},"digests":{{{listed}}},"agreed_ms":{began_ms}}}'
-        assert await cluster.get(RESULTS_KEY) == expected.encode()
-        assert [start for _, start in ranges.read] == [b""] * 3
-    finally:
-        await cluster.stop()
-
-
-@pytest.mark.parametrize(("version", "least", "most"), [(5, 0.5, inf), (6, 0, 0.1)])
-async def test_the_growth_of_the_file(
-    tmp_path: Path, ranges: Ranges, monkeypatch: pytest.MonkeyPatch, version: int, least: float, most: float
+async def test_a_comparison_of_whole_states_from_format_5_is_shown_and_not_continued(
+    three: GroupCluster, ranges: Ranges
 ) -> None:
+    digests = b'{"n1":"%b","n2":"%b"}' % (b"a" * 32, b"b" * 32)
+    records = {BEGIN_KEY: (2000).to_bytes(8), RESULTS_KEY: b'{"began_ms":2000,"digests":%b,"agreed_ms":1000}' % digests}
+    await (await three.leader()).store.execute(lambda view: [view.put(*record) for record in records.items()])
+    await three.converged()
+    for node in three.running.values():
+        results = node.comparisons.results
+        assert (results.agreed_ms, sorted(results.disputed(three.members))) == (1000, ["n1", "n2"])
+    await begin(three)
+    assert (await ended(three)).agreed_ms > 2000
+    assert (ranges.starts("n1").count(b""), repairs(three)) == (1, {})
+
+
+async def test_the_file_hardly_grows(tmp_path: Path, ranges: Ranges, monkeypatch: pytest.MonkeyPatch) -> None:
     """Ten records are overwritten and flushed for every twenty that the comparison reads."""
-    cluster = GroupCluster(tmp_path, size=1, formats={"n1": FormatRange(1, version)}, compare_interval=86400)
+    cluster = GroupCluster(tmp_path, size=1, compare_interval=86400)
     keys, rng, loop = [b"k%04d" % number for number in range(1000)], random.Random(1), asyncio.get_running_loop()
     await cluster.start()
     node = await cluster.leader()
@@ -286,6 +278,6 @@ async def test_the_growth_of_the_file(
         size_before = node.group.replica.engine.size_bytes()
         await begin(cluster)
         await eventually(lambda: node.comparisons.results.agreed_ms)
-        assert least <= node.group.replica.engine.size_bytes() / size_before - 1 < most
+        assert node.group.replica.engine.size_bytes() < 1.1 * size_before
     finally:
         await cluster.stop()

@@ -88,7 +88,7 @@ async def test_other_changes_are_flushed_while_the_records_leave_the_file(tmp_pa
         assert [await nodes.get(key) for key in (KEYS[500], KEYS[1000])] == [None, b"again"]
 
 
-async def test_before_finalize_the_commits_are_short_too_and_the_earlier_release_can_open_the_state(tmp_path):
+async def test_the_commits_are_short_too_in_a_state_whose_format_cannot_note_ranges(tmp_path):
     async with filled(tmp_path, formats={"n1": FormatRange(1, 6)}) as (_, node):
         removed = removed_by_commits(node)
         await node.store.execute(lambda view: view.delete_range(*RANGE))

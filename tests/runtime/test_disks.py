@@ -10,7 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from elastickv.legacy_messages import codes_of
 from elastickv.runtime.disk.space import measure
 from elastickv.runtime.repair import snapshots, stragglers
 from elastickv.storage.backup_file import BackupReader
@@ -253,9 +252,7 @@ def stuck(leader: RunningNode) -> str:
     status = leader.control.status()
     reason = next(member.stuck for member in status.members if member.id == "n3")
     assert status.facts["cannot_catch_up"].get("n3", "") == reason
-    assert status.facts["cannot_catch_up_codes"] == codes_of(status.facts)["cannot_catch_up_codes"], (
-        "as for older nodes"
-    )
+    assert status.facts["cannot_catch_up_codes"].keys() == status.facts["cannot_catch_up"].keys()
     return reason
 
 

@@ -171,14 +171,14 @@ async def test_a_follower_without_its_state_restarts_votes_and_gets_the_snapshot
     await assert_n3_has_everything(three)
 
 
-async def test_a_follower_keeps_its_state_until_the_upgrade_is_finalized(
+async def test_a_follower_keeps_its_state_if_the_snapshot_has_format_1(
     three: GroupCluster, disks: dict[str, SmallDisk]
 ) -> None:
     three.formats["n1"] = FormatRange(1, 1)
     leader = await n3_needs_a_snapshot(three)
     disks["n3"].fill(leave_bytes=3 * MIB)
     await three.start("n3")
-    await eventually(lambda: "only after `elastickv finalize`" in stuck(leader))
+    await eventually(lambda: "for a snapshot of format 1" in stuck(leader))
     assert three.running["n3"].group.replica.view.get(b"k15")
 
 

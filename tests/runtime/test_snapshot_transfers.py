@@ -11,7 +11,7 @@ from random import Random
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import FormatRange
+from elastickv.formats import SUPPORTED, FormatRange
 from elastickv.runtime.disk.growth import Growth
 from elastickv.runtime.repair.outgoing_snapshot import OutgoingSnapshot
 from elastickv.storage.backup_file import BackupReader
@@ -104,7 +104,7 @@ def break_connection(receiver: RunningNode) -> None:
     receiver.group.transport._running.receiver._receiving.task.cancel()
 
 
-@pytest.mark.parametrize(("newest_format", "passes"), [(6, 1), (5, 3)])
+@pytest.mark.parametrize(("newest_format", "passes"), [(SUPPORTED.newest, 1), (5, 3)])
 async def test_the_passes_over_the_state(three: GroupCluster, meter: Meter, newest_format: int, passes: int) -> None:
     three.formats = dict.fromkeys(three.members, FormatRange(1, newest_format))
     leader = await n3_needs_a_snapshot(three)

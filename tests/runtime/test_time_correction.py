@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import FormatRange
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
 from tests.kit.clusters.group_cluster import GroupCluster, RunningNode
 from tests.kit.eventually import eventually
@@ -104,15 +103,6 @@ async def test_it_is_refused_without_a_majority_of_clocks_and_on_followers(clust
             await node.control.correct_time()
         assert refused.value.fault is (Fault.CONFLICT if node is leader else Fault.NOT_LEADER)
     assert (hours_ahead(leader), facts(leader)["time_error_seconds"]) == (8, 0)
-
-
-async def test_it_needs_format_3(cluster: GroupCluster) -> None:
-    cluster.formats.update(dict.fromkeys(cluster.members, FormatRange(1, 2)))
-    await cluster.start()
-    leader = await repair_clocks(cluster)
-    with pytest.raises(KvError, match="elastickv finalize"):
-        await leader.control.correct_time()
-    assert hours_ahead(leader) == 8
 
 
 async def test_the_time_stays_while_expired_keys_are_left_and_when_the_write_fails(cluster: GroupCluster) -> None:

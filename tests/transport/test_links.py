@@ -8,7 +8,6 @@ from math import inf
 
 import pytest
 
-from elastickv.formats import FormatRange
 from elastickv.network.nodes import Cause
 from elastickv.pb.peer_pb2 import Ping
 from elastickv.thresholds import THRESHOLDS
@@ -203,20 +202,6 @@ async def test_a_certificate_that_vanishes_is_a_fault_on_the_way_back(monkeypatc
         with pytest.raises(Unreachable, match="large ones vanish") as raised:
             await Dialer(replace(SETTINGS, connect_seconds=1)).connect(f"127.0.0.1:{mute.sockets[0].getsockname()[1]}")
     assert raised.value.inbound
-
-
-async def test_an_older_node_gets_neither_pings_nor_channels(world):
-    left, right = await world.add("n1", BY_HAND), await world.add("n2", BY_HAND)
-    right.inbox.own = replace(right.inbox.own, formats=FormatRange(1, 2))
-    await world.restart(right)
-    left.know(right)
-    await until(lambda: left.transport.hears("n2"))
-    [link] = links_of(right)
-    link.stream.heard = False
-    await tick(left, times=2 * TICKS)
-    assert left.transport.is_older("n2")
-    assert not link.stream.heard
-    assert not faults(left)
 
 
 async def test_of_followers_that_miss_each_other_only_the_worst_gives_way(world):

@@ -3,13 +3,11 @@
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from dataclasses import replace
 from random import Random
 from typing import Any
 
 import pytest
 
-from elastickv.formats import FormatRange
 from elastickv.raft.types import Entry, Kind, Message, NodeId
 from elastickv.transport import wire
 from elastickv.transport.base import Hello
@@ -56,8 +54,9 @@ class FakeStream(PacketStream):
         self.connection_made(self.socket)
 
     def send(self, packet: bytes) -> None:
-        super().send(packet)
-        self.pause_writing()
+        if packet[:1] != b"\0":  # not a ping
+            super().send(packet)
+            self.pause_writing()
 
     @property
     def packets(self) -> list[bytes]:
@@ -89,7 +88,6 @@ class Node:
         self.links = Links(inbox, Dialer(settings), carriers, settings, Random(1), lambda: None)
 
     async def carry(self, stream, peer, *, opened_by_us):
-        self.links.met(replace(peer, formats=FormatRange(1, 2)))  # no pings
         self.links._add(self.links._pairs_with(peer.node_id)[MESSAGES], stream, peer, opened_by_us=opened_by_us)
         await stream.closed
 

@@ -13,18 +13,17 @@ from random import Random
 import pytest
 import xxhash
 
-from elastickv.formats import FormatRange
 from elastickv.raft.types import Kind, Member, Message, SnapshotMeta
 from elastickv.transport import base, handshake, wire
 from elastickv.transport.base import Hello, Refusal
-from elastickv.transport.dialing import MESSAGES, PROBE, SNAPSHOT, Dialer, Unreachable
+from elastickv.transport.dialing import MESSAGES, PROBE, SNAPSHOT, Dialer, Unreachable, try_large_packets
 from elastickv.transport.packets import PacketStream
 from elastickv.transport.settings import TransportSettings
 from elastickv.transport.tcp_transport import TcpTransport
 from tests.kit.clusters.transport_worlds import SETTINGS, Node, RecordingInbox, TcpWorld, connect, until
 from tests.kit.event_loop import until_idle
 
-STRANGER = Hello("cluster", "n7", "instance", "nowhere", "1", fresh=False, formats=FormatRange(1, 2))
+STRANGER = Hello("cluster", "n7", "instance", "nowhere", "1", fresh=False)
 VOTE = Message(Kind.VOTE, "n1", "n7", term=99)
 
 
@@ -51,6 +50,8 @@ async def converse(
         await stream.write(purpose)
         if known is not None:
             assert await handshake.shake_hands(stream, handshake.call(known, node.id)) == node.inbox.own
+            if purpose == MESSAGES:
+                await try_large_packets(stream, known, node.inbox.own, 30, calling=True)
         for packet in packets:
             await stream.write(packet)
         async with asyncio.timeout(30):

@@ -65,7 +65,7 @@ function tiles(state) {
   const certificates = answering.map((node) => node.certificate_expires).filter((value) => value !== null);
   const expires = Math.min(...certificates.filter(Boolean));
   const renewalDue = answering.some((node) =>
-    node.certificate_expires && now > (node.certificate_renewal_due || node.certificate_expires - limits.certificate));
+    node.certificate_renewal_due && now > node.certificate_renewal_due);
   const sizes = Object.values(state.figures).map(({data_bytes}) => data_bytes ?? 0);
   const saved = Math.min(...answering.map((node) => node.saved_bytes ?? 0));
   const agreed = Math.max(...answering.map((node) => node.data_agreed ?? 0));

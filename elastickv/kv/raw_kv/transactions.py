@@ -47,6 +47,7 @@ LOCK: Final = TRANSACTION + b"l"
 REFUSED: Final = TRANSACTION + b"r"
 HORIZON: Final = META + b"transactions.horizon"
 
+
 NEEDS_FORMAT: Final = needs_finalize("a transaction", Since.GRPC_TRANSACTIONS)
 
 MAX_KEYS: Final = 1024
@@ -273,8 +274,6 @@ def _remove(view: View, pair: tuple[bytes, bytes]) -> int:
 
 def _find(view: View, start_ts: int, retention_ms: int) -> _Record | None:
     """Return the transaction of a request, or None if there never was one. Ends it if its deadline has passed."""
-    if view.format_version < Since.GRPC_TRANSACTIONS:
-        raise KvError(Fault.CONFLICT, NEEDS_FORMAT)
     if start_ts == 0:
         raise KvError(Fault.BAD_REQUEST, "start_ts is missing; get one from Distribution/GetTimestamp")
     record = _load(view, start_ts)

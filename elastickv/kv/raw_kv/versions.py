@@ -40,7 +40,6 @@ from struct import Struct
 from typing import TYPE_CHECKING, Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import Since
 from elastickv.kv.background.steps import Step, each
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.interruptions import Cold
@@ -149,8 +148,7 @@ def write_all(view: View, values: Mapping[bytes, bytes | None]) -> int:
 
 
 def _write(view: View, key: bytes, value: bytes | None, ts: int, number: bytes = b"") -> None:
-    is_tombstone = value is None and view.format_version >= Since.SEPARATE_TOMBSTONES
-    record_key = (TOMBSTONE if is_tombstone else CURRENT) + key
+    record_key = (TOMBSTONE if value is None else CURRENT) + key
     before = _supersede(view, key, record_key)
     if before or value is None:
         view.put(PURGE + u64(ts) + number, u64(before) + key)

@@ -8,8 +8,7 @@
   OUTCOME_UNKNOWN.
 - All this ends at the deadline of the request, with NO_QUORUM.
 
-They apply to administration, and to all requests in a cluster of format 1. The Redis API forwards pipelines instead of
-single requests, so it follows them with code of its own (docs/decisions/0030-forwarding.md#format-1).
+They apply to administration.
 """
 
 from __future__ import annotations

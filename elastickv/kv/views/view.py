@@ -34,6 +34,7 @@ from typing import Final, Protocol, TypeVar
 from mypy_extensions import mypyc_attr
 
 from elastickv.errors import Fault, KvError, NotServing
+from elastickv.formats import SUPPORTED
 from elastickv.kv.cold.detection import ColdReads
 from elastickv.kv.cold.fetching import PagedState, Span
 from elastickv.kv.free_space import Room
@@ -209,7 +210,7 @@ class View:
         self.hash_seed = 0
         """A secret of the cluster. Keys that are stored in the order of their hashes are hashed with it, so that
         clients cannot choose keys with equal hashes."""
-        self.format_version = 1
+        self.format_version = SUPPORTED.oldest
         """The format version of the cluster (see `elastickv.formats`). Nothing newer may be written."""
         self.counts_growth = False
         """Whether eviction adds up the `growth` of all batches, and so needs the sizes of removed records."""

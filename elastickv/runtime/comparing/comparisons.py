@@ -23,13 +23,11 @@ from elastickv.runtime.comparing.leading import Leading
 from elastickv.runtime.comparing.reading import read_range
 from elastickv.runtime.comparing.records import (
     BEGIN_KEY,
-    RANGE_SERVICE,
     RESULTS_KEY,
     SERVICE,
     Range,
     Reading,
     Results,
-    encode_digest,
     majority_digest,
 )
 from elastickv.runtime.copies.past_state import PastState
@@ -41,16 +39,13 @@ _log = logging.getLogger(__name__)
 
 
 class _Receiver(asyncio.Protocol):
-    def __init__(
-        self, decode: Callable[[bytes], Reading | None], received: Callable[[str, Reading], None], member: str
-    ) -> None:
-        self._decode = decode
+    def __init__(self, received: Callable[[str, Reading], None], member: str) -> None:
         self._received = partial(received, member)
         self._data = b""
 
     def data_received(self, data: bytes) -> None:
         self._data += data
-        if reading := self._decode(self._data):
+        if reading := Reading.decode(self._data):
             self._received(reading)
 
 
@@ -82,8 +77,7 @@ class Comparisons:
         self._work: Work | None = None
         self._shown = (0, 0)
         """The comparison that `_work` is about, and the bytes that it has been told of."""
-        network.listen(SERVICE, partial(_Receiver, Reading.decode_whole, self._leading.received))
-        network.listen(RANGE_SERVICE, partial(_Receiver, Reading.decode, self._leading.received))
+        network.listen(SERVICE, partial(_Receiver, self._leading.received))
         replica.machine.observe(BEGIN_KEY, self._begun)
         replica.machine.observe(RESULTS_KEY, self._use)
         group.checks.append(self._check)
@@ -115,7 +109,8 @@ class Comparisons:
         machine = self._replica.machine
         self._own = None
         is_new = machine.index > machine.snapshot_index
-        self._wanted = (Range.decode(record), machine.index) if record and is_new else None
+        wanted = Range.decode(record) if record and is_new else None
+        self._wanted = (wanted, machine.index) if wanted else None
         if self._state is None:
             self._read_wanted()
         else:
@@ -132,11 +127,8 @@ class Comparisons:
 
     async def _read(self, wanted: Range, state: PastState) -> None:
         replica = self._replica
-        # The progress of ranges is that of all members (`_show_progress`).
-        work = Work(Kind.COMPARISON) if wanted.size_bytes else replica.long_work.begin(Kind.COMPARISON)
         try:
-            work.begin_step("comparing", self._growth.size_before - self._group.reserve.reclaimable_bytes)
-            reading = await read_range(replica, state, wanted, work.advance)
+            reading = await read_range(replica, state, wanted)
             if wanted.start or reading.next_key:  # a scan of the whole state has counted the records itself
                 await self._count_records(wanted.start, reading.next_key, state)
             self._own = None if state.stop.is_set() else reading
@@ -145,7 +137,6 @@ class Comparisons:
                 reason = "it needs the disk space, or has a newer task" if state.stop.is_set() else error.message
                 _log.warning("this node has not read its data for the comparison: %s", reason)
         finally:
-            work.end()
             self._state = None
         self._read_wanted()
         if self._own and not (replica.paused or replica.stopping or replica.awaits_snapshot):
@@ -174,18 +165,15 @@ class Comparisons:
             reached("a member has other data than the majority")
             replica.on_damage("the data of this node differ from those of the majority")
         elif results.running:
-            reading = own or Reading(results.name)
-            self._send(reading, RANGE_SERVICE, reading.encode())
-        elif own and results.position is None and replica.settings.node_id not in results.digests:
-            self._send(own, SERVICE, encode_digest(own.name, own.digest))
+            self._send(own or Reading(results.name))
 
-    def _send(self, reading: Reading, service: str, message: bytes) -> None:
+    def _send(self, reading: Reading) -> None:
         leader = self._replica.node.leader
         if leader == self._replica.settings.node_id:
             self._leading.received(leader, reading)
         elif leader:
             with suppress(ConnectionError):
-                self._network.open(leader, service, _Sender(message))
+                self._network.open(leader, SERVICE, _Sender(reading.encode()))
 
     def _show_progress(self) -> None:
         began_ms, position = self.results.began_ms, None if self._replica.awaits_snapshot else self.results.running

@@ -13,7 +13,6 @@ from collections import Counter
 from dataclasses import replace
 from typing import Final
 
-from elastickv.formats import Since
 from elastickv.marks import reached
 from elastickv.runtime.comparing.records import (
     BEGIN_KEY,
@@ -72,9 +71,7 @@ class Leading:
         results = self._results
         if reading.name != results.name or member not in self._replica.peers.members:
             return
-        if results.position is None:
-            self._record_whole(member, reading.digest)
-        elif not reading.digest:
+        if not reading.digest:
             self._missed.add(member)
         elif position := results.running:
             self._readings[member] = reading
@@ -85,7 +82,7 @@ class Leading:
 
     def _is_due(self) -> bool:
         replica, results = self._replica, self._results
-        if not self._interval or replica.view.format_version < Since.COMPARISONS:
+        if not self._interval:
             return False
         if results.agreed_ms == results.began_ms:
             since_ms, pause = results.began_ms, self._interval
@@ -97,10 +94,6 @@ class Leading:
     def _begin(self) -> None:
         replica, last, name = self._replica, self._results.position, self._new_name()
         results = Results(name, {}, self._results.agreed_ms)
-        if replica.view.format_version < Since.COMPARED_RANGES:
-            replica.view.put(BEGIN_KEY, Range(name).encode())
-            self._write(results)
-            return
         # Pages are about two thirds full. The last comparison has measured that, if it has come to its end.
         used = replica.engine.used_bytes()
         total = used * last.done_bytes // last.used_bytes if last and last.used_bytes and not last.start else 0
@@ -171,14 +164,6 @@ class Leading:
         else:
             agreed_ms = results.began_ms if set(peers.members) <= set(position.agreeing) else results.agreed_ms
             self._write(replace(results, agreed_ms=agreed_ms, position=replace(position, ended_ms=name)))
-
-    def _record_whole(self, member: str, digest: str) -> None:
-        """Add a digest of the whole state. Members repeat their messages until they see their digests there."""
-        results = self._results
-        if member not in results.digests and self._may_write():
-            digests = results.digests | {member: digest}
-            agreed = {digests.get(member_id) for member_id in self._replica.peers.members} == {digest}
-            self._write(replace(results, digests=digests, agreed_ms=results.began_ms if agreed else results.agreed_ms))
 
     # the record
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import closing
 from typing import Final
 
@@ -19,7 +19,6 @@ from elastickv.runtime.copies.digests import digest_of_pairs
 from elastickv.runtime.copies.past_state import PastState, on_disk
 from elastickv.runtime.replica import Replica
 from elastickv.storage.io.bulk import BulkThrottle
-from elastickv.storage.pages.read_ahead import WINDOW_BYTES
 
 _CORE_SHARE: Final = 0.1
 _DISK_SHARE: Final = 0.5
@@ -30,11 +29,10 @@ _AHEAD_BYTES: Final = 256 << 10
 """A client's read may have to wait for these pages: 20 ms on a disk with 3,000 reads a second."""
 
 
-async def read_range(replica: Replica, state: PastState, wanted: Range, advance: Callable[[int], None]) -> Reading:
-    """Calculate the digest, and close the state. `advance` gets the size of each step, on another thread.
-    Raises the errors of `PastState`."""
+async def read_range(replica: Replica, state: PastState, wanted: Range) -> Reading:
+    """Calculate the digest, and close the state. Raises the errors of `PastState`."""
     state.step_pairs = 1 + state.step_pairs // _SHORTER_STEPS
-    reader = _Reader(state, wanted, advance)
+    reader = _Reader(state, wanted)
     try:
         await on_disk(replica, state.index)
         return await on_thread(state.stop, reader.read_and_rest)
@@ -44,11 +42,10 @@ async def read_range(replica: Replica, state: PastState, wanted: Range, advance:
 
 
 class _Reader:
-    def __init__(self, state: PastState, wanted: Range, advance: Callable[[int], None]) -> None:
+    def __init__(self, state: PastState, wanted: Range) -> None:
         self.has_begun = False
         self._state = state
         self._wanted = wanted
-        self._advance = advance
         self._size_bytes = 0
         self._next_key = b""
 
@@ -57,7 +54,7 @@ class _Reader:
         state, began = self._state, time.perf_counter()
         # The leader begins the next range when it has all digests, so the slowest member sets the speed.
         overall = BulkThrottle(state.stop, _CORE_SHARE, _DISK_SHARE)
-        state.throttle = BulkThrottle(state.stop) if self._wanted.size_bytes else overall
+        state.throttle = BulkThrottle(state.stop)
         with closing(state):
             digest = digest_of_pairs(state.index, self._steps()).value
         if self._next_key:
@@ -68,16 +65,13 @@ class _Reader:
     def _steps(self) -> Iterator[list[Pair]]:
         """Yield the pairs of the range. Where it ends depends only on the data, and not on the size of the steps."""
         limit = self._wanted.size_bytes
-        ahead_bytes = _AHEAD_BYTES if limit else WINDOW_BYTES
-        for step in self._state.steps(look_up=True, start=self._wanted.start, ahead_bytes=ahead_bytes):
-            size_before = self._size_bytes
+        for step in self._state.steps(look_up=True, start=self._wanted.start, ahead_bytes=_AHEAD_BYTES):
             for count, (key, value) in enumerate(step, 1):
                 self._size_bytes += len(key) + len(value)
-                if 0 < limit <= self._size_bytes:
+                if limit <= self._size_bytes:
                     self._next_key = key + b"\0"
                     del step[count:]
                     break
-            self._advance(self._size_bytes - size_before)
             yield step
             if self._next_key:
                 return

@@ -1,4 +1,4 @@
-"""The records and messages of a comparison. Before `Since.COMPARED_RANGES`, its only range is the whole state."""
+"""The records and messages of a comparison."""
 
 from __future__ import annotations
 
@@ -15,12 +15,9 @@ from elastickv.kv.keyspace import META, read_u64, u64
 BEGIN_KEY: Final = META + b"comparison"
 """The key of the last `Range`. The members compare their states after the entry that writes it."""
 RESULTS_KEY: Final = META + b"comparison-results"
-SERVICE: Final = "digests"
-"""A channel with one message about the whole state: the name of the range in 8 bytes, and the digest in 16."""
-RANGE_SERVICE: Final = "range-digests"
+SERVICE: Final = "range-digests"
 """A channel with one `Reading`."""
 
-_DIGEST_MESSAGE_BYTES: Final = 24
 _READING: Final = Struct(">QQBH")
 """The name, the size of the range, and the lengths of the digest and of the next key, which follow."""
 
@@ -31,16 +28,16 @@ class Range:
 
     name: int
     """The steady time at which the leader asked for the digests. It is greater than all earlier names."""
-    size_bytes: int = 0
-    """0 stands for the whole state."""
+    size_bytes: int
     start: bytes = b""
 
     def encode(self) -> bytes:
-        return u64(self.name) + (u64(self.size_bytes) + self.start if self.size_bytes else b"")
+        return u64(self.name) + u64(self.size_bytes) + self.start
 
     @staticmethod
-    def decode(record: bytes) -> Range:
-        return Range(read_u64(record), read_u64(record, 8), record[16:]) if record[8:] else Range(read_u64(record))
+    def decode(record: bytes) -> Range | None:
+        """Return None for a record from before format 6, which has only a name, and meant the whole state."""
+        return Range(read_u64(record), read_u64(record, 8), record[16:]) if record[8:] else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,19 +65,6 @@ class Reading:
         if len(rest) != digest_bytes + key_bytes:
             return None
         return Reading(name, rest[:digest_bytes].hex(), size_bytes, rest[digest_bytes:])
-
-    @staticmethod
-    def decode_whole(message: bytes) -> Reading | None:
-        """Like `decode`, for a message of SERVICE."""
-        return Reading(*decode_digest(message)) if len(message) == _DIGEST_MESSAGE_BYTES else None
-
-
-def encode_digest(began_ms: int, digest: str) -> bytes:
-    return u64(began_ms) + bytes.fromhex(digest)
-
-
-def decode_digest(message: bytes) -> tuple[int, str]:
-    return read_u64(message), message[8:].hex()
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,11 +96,11 @@ class Position:
 class Results:
     began_ms: int = 0
     digests: dict[str, str] = field(default_factory=dict)
-    """The digests of the range `name`. With a `position`, they are only recorded if they differ."""
+    """The digests of the range `name`. They are only recorded if they differ."""
     agreed_ms: int = 0
     """When the last comparison began in which all members had the same digests."""
     position: Position | None = None
-    """None if the whole state was compared at once."""
+    """None before the first comparison, and in a record from before format 6, which has the digests of whole states."""
 
     @property
     def name(self) -> int:
@@ -124,7 +108,7 @@ class Results:
 
     @property
     def running(self) -> Position | None:
-        """The position of a comparison in ranges that has not ended."""
+        """The position of a comparison that has not ended."""
         return self.position if self.position and not self.position.ended_ms else None
 
     def disputed(self, voters: Collection[str]) -> dict[str, str]:

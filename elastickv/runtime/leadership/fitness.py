@@ -34,7 +34,7 @@ class Fitness:
         self._lags = lags
         self._own_report = own_report
         self.reports: dict[NodeId, FollowerReport] = {}
-        """What the members have sent in this term. Earlier releases send nothing."""
+        """What the members have sent in this term."""
 
     def report_of(self, member: NodeId) -> FollowerReport:
         return self.reports.get(member, NOTHING_KNOWN)

@@ -1,7 +1,4 @@
-"""What a follower tells the leader about itself in each reply to a heartbeat.
-
-Releases before format version 7 send and read only the first three fields.
-"""
+"""What a follower tells the leader about itself in each reply to a heartbeat."""
 
 from __future__ import annotations
 
@@ -11,8 +8,7 @@ from math import inf
 from struct import Struct
 from typing import Final
 
-_FIRST_FIELDS: Final = Struct("<??f")
-_ALL_FIELDS: Final = Struct("<??fBff?")
+_FIELDS: Final = Struct("<??fBff?")
 
 
 class Trouble(IntEnum):
@@ -44,7 +40,7 @@ class FollowerReport:
         return self.bytes_per_second < inf
 
     def encode(self) -> bytes:
-        return _ALL_FIELDS.pack(
+        return _FIELDS.pack(
             self.fit,
             self.holds,
             self.majority_seconds,
@@ -56,10 +52,7 @@ class FollowerReport:
 
     @staticmethod
     def decode(data: bytes) -> FollowerReport:
-        if len(data) < _ALL_FIELDS.size:
-            fit, holds, majority_seconds = _FIRST_FIELDS.unpack_from(data)
-            return FollowerReport(fit, holds, majority_seconds, Trouble.NONE if fit else Trouble.LIMITED)
-        fit, holds, majority_seconds, trouble, rate, seconds, lacks_space = _ALL_FIELDS.unpack_from(data)
+        fit, holds, majority_seconds, trouble, rate, seconds, lacks_space = _FIELDS.unpack_from(data)
         return FollowerReport(fit, holds, majority_seconds, Trouble(trouble), rate, seconds, lacks_space)
 
 

@@ -24,7 +24,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import Since
 from elastickv.kv.replication.effects import encode
 from elastickv.kv.views.layers import Layer
 from elastickv.marks import reached
@@ -39,8 +38,6 @@ from elastickv.transport.base import Hello, PeerTransport
 _log = logging.getLogger(__name__)
 
 INITIAL_TERM = 1
-FORMAT_VERSION = 3
-"""Nodes that do not know this format version give no promises."""
 _INTERVAL_SECONDS = 0.3
 _PROBE_TIMEOUT_SECONDS = 0.5
 
@@ -60,7 +57,7 @@ def initial_log(
     change = ConfChange(steps, format_version=format_version)
     layer = Layer()
     layer.merge_parts(dict(records), [])
-    effects = encode(layer) if records and format_version >= Since.FIRST_RECORDS else b""
+    effects = encode(layer) if records else b""
     entry = Entry(INITIAL_TERM, 1, encode_conf_change(change, effects), EntryKind.CONFIG)
     return entry, HardState(term=INITIAL_TERM, commit=entry.index)
 
@@ -188,16 +185,14 @@ class Bootstrap:
 
     async def _ask(self, member: Member, hello: Hello | None) -> Hello | None:
         """Ask a member for its promise, and return its newest answer."""
-        if hello is None or hello.formats.newest < FORMAT_VERSION:
-            return hello
+        if hello is None:
+            return None
         return await self._transport.probe(member.address, _PROBE_TIMEOUT_SECONDS, self._replica.hello()) or hello
 
     def _lacking_promises(self, known: Sequence[Hello], voters: int) -> Problem:
-        """Return which promises this node waits for; empty when it has those of a majority. A node of an older release
-        counts for every founder."""
+        """Return which promises this node waits for; empty when it has those of a majority."""
         own_id = self._replica.settings.node_id
         promises = {hello.node_id: hello.promised_to for hello in known}
-        promises |= {hello.node_id: own_id for hello in known if hello.formats.newest < FORMAT_VERSION}
         founders = {node_id: founder_of(node_id, promises) for node_id in promises}
         if promises[own_id] == own_id and list(founders.values()).count(own_id) > voters // 2:
             return NO_PROBLEM

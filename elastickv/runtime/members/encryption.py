@@ -1,7 +1,7 @@
 """Replicates which members store their data encrypted, so that this stays known while a member is down.
 
 Each node announces it when it connects, and the leader writes it to the state. A cluster without an encrypted member
-has no such record, and earlier releases ignore it.
+has no such record.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Replicates the zones of the members, so that a member's zone stays known while the member is down.
 
 Each node announces its `--zone` and `--leaderZones` when it connects, and the leader writes them to the state. A
-cluster without zones has no such record, and earlier releases ignore it.
+cluster without zones has no such record.
 """
 
 from __future__ import annotations

@@ -14,7 +14,6 @@ from functools import partial
 from typing import Final
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import Since, needs_finalize
 from elastickv.kv.background.steps import StepLimits
 from elastickv.kv.cold.fetching import Span
 from elastickv.kv.keyspace import BACKUP_KEY, read_u64, u64
@@ -72,8 +71,6 @@ class TimeCorrections(Operations):
                 "--maxClockOffset; synchronize them (NTP), and start the voters that are down",
             )
         result = TimeCorrection(view.now_ms, view.now_ms - round(error * 1000))
-        if error > 0 and view.format_version < Since.TIME_CORRECTIONS:
-            raise KvError(Fault.CONFLICT, needs_finalize("setting the time back", Since.TIME_CORRECTIONS))
         if dry_run or not error:
             return _Step(result)
         if error > 0:

@@ -101,7 +101,7 @@ class MakingRoom:
         if not self._would_be_enough(lacking_bytes):
             return "deleting its old state would not be enough"
         if meta.conf_state.format_version < Since.SNAPSHOT_WITHOUT_ROOM:
-            return "it can delete its old state first only after `elastickv finalize`"
+            return "it cannot delete its old state for a snapshot of format 1"
         if (offer.sender, offer.term) != (node.leader, node.term) or node.diverged:
             return "it deletes its old state only for its leader"
         # The disk may have an entry that the log in memory has replaced, but not one of the present term.

@@ -1,8 +1,8 @@
 """A snapshot on its way to a member. Its files are read from the state while they are sent.
 
-From format 6 on, the state is read once, and the receiver checks the records. A receiver of an earlier release only
-compares a checksum that it is told first. For that receiver, the records are checked here, and the state is copied
-twice.
+Usually the state is read once, and the receiver checks the records. That is not possible while the state has a format
+before 6, records without checksums, or a file that cannot be copied in its order. Then the receiver only compares a
+checksum that it is told first, so the records are checked here, and the state is copied twice.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class OutgoingSnapshot:
 
     def __init__(self, engine: LmdbEngine, cluster_id: str, name: str = "") -> None:
         """Take the present state of an engine that is not being written. No other snapshot may have this `name`; a
-        snapshot without a name is sent as for earlier releases."""
+        snapshot without a name is sent with a checksum."""
         applied = engine.applied()
         self.meta = SnapshotMeta(applied.index, applied.term, applied.conf_state)
         self.work = Work(Kind.SENDING_SNAPSHOT)

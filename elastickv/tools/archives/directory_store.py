@@ -221,8 +221,8 @@ class DirectoryStore:
         """A directory has no protection that could end."""
         return ""
 
-    def lock(self, cluster_id: str, format_version: int = 0, *, in_use: bool = False) -> Writer | None:
-        """Take the file lock of a cluster. The format does not change the files, and `flock` needs no `in_use`."""
+    def lock(self, cluster_id: str, *, in_use: bool = False) -> Writer | None:
+        """Take the file lock of a cluster. `flock` needs no `in_use`."""
         # The shared lock is kept between turns, or an earlier release on a machine that returns could take it for ever.
         former, self._shared = self._shared, _locked(self._directory / "lock", fcntl.LOCK_SH)
         if former is not None:

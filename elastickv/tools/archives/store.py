@@ -107,10 +107,10 @@ class Store(Protocol):
     def protect(self) -> str:
         """Extend the protection against deletion, if the store has one. Return why that protection does not hold."""
 
-    def lock(self, cluster_id: str, format_version: int = 0, *, in_use: bool = False) -> Writer | None:
+    def lock(self, cluster_id: str, *, in_use: bool = False) -> Writer | None:
         """Lock the timelines of a cluster and return their writer; None while another process archives the cluster.
 
-        `format_version` is the cluster's. `in_use` says that another process has just reported to the cluster.
+        `in_use` says that another process has just reported to the cluster.
         """
 
     def change_password(self) -> bool:

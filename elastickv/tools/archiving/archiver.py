@@ -30,10 +30,9 @@ _CONNECTION_SECONDS: Final = 600.0
 _KEEPALIVE_SECONDS: Final = 1.5
 """A dead node is noticed after twice this time. With `_RETRY_SECONDS` and `STATUS_SECONDS`, the archive continues from
 another node after 7 seconds. The goal is to lose less than 10 seconds of writes."""
-_WAIT_SECONDS: Final = 30.0
-"""While another machine archives, the nodes are asked this often to which cluster they belong."""
 _LOOK_SECONDS: Final = 2.0
-"""Replaces `_WAIT_SECONDS` if the nodes also show whether the other archiver still reports."""
+"""While another machine archives, the nodes are asked this often for their cluster, and whether it still reports."""
+_AFTER_ERROR_SECONDS: Final = 30.0
 _PROTECT_SECONDS: Final = 3 * 3600.0
 """An eighth of the shortest retention period that Object Lock can have."""
 _PROTECT_RETRY_SECONDS: Final = 600.0
@@ -87,9 +86,9 @@ class Archiver:
             self._follower = None  # another process may continue the files
 
     def _wait_for_lock(self, cluster: Cluster) -> Writer | None:
-        end = time.monotonic() + (_LOOK_SECONDS if cluster.shows_archivers else _WAIT_SECONDS)
+        end = time.monotonic() + _LOOK_SECONDS
         in_use = self._reporter.another_archives(cluster)
-        while (writer := self._store.lock(cluster.id, cluster.format_version, in_use=in_use)) is None:
+        while (writer := self._store.lock(cluster.id, in_use=in_use)) is None:
             self._problem = ""
             time.sleep(self._store.poll_seconds)
             if time.monotonic() > end or self._credentials()[0] not in ("", cluster.id):
@@ -104,8 +103,7 @@ class Archiver:
             try:
                 follower.settle_backup()
                 cluster = self._look()
-                was_finalized = cluster.format_version > locked.format_version and follower.backup is None
-                if cluster.id != locked.id or was_finalized:
+                if cluster.id != locked.id:
                     return
                 self._archive(follower, cluster.sources)
             except (AdminError, KvError, OSError) as error:
@@ -130,7 +128,7 @@ class Archiver:
         # The members may all be replaced while this runs.
         self._addresses += [address for address in sources if address not in self._addresses]
         newest = max(nodes, key=lambda node: node["applied_index"])
-        self._cluster = Cluster(newest["cluster_id"], sources, newest["format_version"], newest["archivers"])
+        self._cluster = Cluster(newest["cluster_id"], sources, newest["archivers"])
         return self._cluster
 
     def _archive(self, follower: Follower, sources: Sequence[str]) -> None:
@@ -203,4 +201,4 @@ class Archiver:
             except Exception as error:
                 text = "the cluster does not learn how far the archive is: %s"
                 _log.warning(text, error, exc_info=is_unexpected(error))
-                time.sleep(_WAIT_SECONDS)
+                time.sleep(_AFTER_ERROR_SECONDS)

@@ -11,7 +11,6 @@ from dataclasses import dataclass
 from typing import Final
 
 from elastickv.admin.client import AdminClient, AdminError
-from elastickv.formats import Since
 from elastickv.observability.status import ArchiverReport
 from elastickv.pb import raftadmin_pb2 as pb
 from elastickv.tools.archiving.follower import Follower
@@ -34,12 +33,7 @@ class Cluster:
     id: str
     sources: Sequence[str]
     """The addresses of the nodes that the archiver can read from, the best first."""
-    format_version: int
     archivers: Mapping[str, ArchiverReport]
-
-    @property
-    def shows_archivers(self) -> bool:
-        return self.format_version >= Since.QUIET_ARCHIVES
 
 
 class Reporter:
@@ -57,7 +51,7 @@ class Reporter:
 
     def another_archives(self, cluster: Cluster) -> bool:
         last = cluster.archivers.get(self.archive_id)
-        if last is None or not cluster.shows_archivers:
+        if last is None:
             return False
         return last["process"] != self._process and not last["problem"] and last["age_seconds"] < _SILENT_SECONDS
 
@@ -67,17 +61,17 @@ class Reporter:
         """Say how far the archive is, or why this process cannot write it, if a report is due."""
         request = pb.RecordArchiveRequest(id=self.archive_id, machine=socket.gethostname(), process=self._process)
         request.unprotected = self.unprotected
-        if problem and cluster.shows_archivers and (follower is not None or not self.another_archives(cluster)):
+        if problem and (follower is not None or not self.another_archives(cluster)):
             request.cluster_id, request.problem = cluster.id, problem
         elif follower is not None:
             request.cluster_id = follower.writer.timeline.cluster_id
             request.unix_ms, request.needs_from = follower.restorable_ms, follower.needs_from
-        if request.cluster_id and self._is_due(request, cluster) and self._send(request, addresses, secret):
+        if request.cluster_id and self._is_due(request) and self._send(request, addresses, secret):
             self._sent, self._sent_at = request, time.monotonic()
             if follower is not None and not request.problem:
                 follower.writer.reported()
 
-    def _is_due(self, request: pb.RecordArchiveRequest, cluster: Cluster) -> bool:
+    def _is_due(self, request: pb.RecordArchiveRequest) -> bool:
         """Return whether to report now. The first report, and the first with something to restore, do not wait."""
         sent, waited = self._sent, time.monotonic() - self._sent_at
         if request.problem:
@@ -85,8 +79,7 @@ class Reporter:
         has_begun = (bool(request.unix_ms), bool(request.needs_from)) != (bool(sent.unix_ms), bool(sent.needs_from))
         if has_begun or request.cluster_id != sent.cluster_id or request.unix_ms - sent.unix_ms > 90_000:
             return True
-        # In earlier formats, each report costs a write to the bucket, and nobody takes it for a sign of life.
-        return waited > _REPORT_SECONDS * (1 if cluster.shows_archivers else 2)
+        return waited > _REPORT_SECONDS
 
     def _send(self, request: pb.RecordArchiveRequest, addresses: Sequence[str], secret: str) -> bool:
         is_known = self._leader[0] == request.cluster_id

@@ -13,14 +13,13 @@ from elastickv.tools.frame import to_stderr
 from elastickv.tools.migration.errors import TransferError
 
 CATCH_UP_SECONDS = 60.0
-_OLD_NODE: Final = "replication is managed by Raft"
 _MARK_BYTES: Final = 40
 _CHUNK_BYTES: Final = 1 << 18
 
 
 @contextmanager
 def download(cluster: redis.Redis, dialect: str) -> Iterator[Iterator[bytes] | None]:
-    """Provide the file in chunks. None, after a warning, if the node is too old or the user may not download it."""
+    """Provide the file in chunks. None, after a warning, if the user may not download it."""
     with ExitStack() as stack:
         connection: Any = cluster.connection_pool.get_connection()
         stack.callback(connection.disconnect)
@@ -30,14 +29,11 @@ def download(cluster: redis.Redis, dialect: str) -> Iterator[Iterator[bytes] | N
             connection.read_response()
             stream = stack.enter_context(connection._sock.makefile("rb"))  # redis-py cannot read this reply
             chunks: Iterator[bytes] | None = _chunks(stream, _begin(connection, stream))
-        except redis.ResponseError as error:
-            if isinstance(error, redis.exceptions.NoPermissionError):
-                reason = "the user lacks the rule +sync or +replconf"
-            elif _OLD_NODE in str(error):
-                reason = "the node runs an older release"
-            else:
-                raise
-            to_stderr(f"elastickv: warning: {reason}, so keys that change meanwhile have their old or their new value")
+        except redis.exceptions.NoPermissionError:
+            to_stderr(
+                "elastickv: warning: the user lacks the rule +sync or +replconf, so keys that change meanwhile have "
+                "their old or their new value"
+            )
             chunks = None
         yield chunks
 

@@ -32,7 +32,6 @@ _NO_SOURCE: Final = b"a file"
 _GIVING_UP_SECONDS: Final = 3.0
 _TOO_NEW: Final = object()
 _FORBIDDEN: Final = object()
-_UNAVAILABLE: Final = (_TOO_NEW, _FORBIDDEN)
 _MAY_BE_SUSPENDED: Final = (
     "this user may not run EXPIRYMODE; if `elastickv status` warns with expiry_suspended, repeat the command as a "
     "user who may"
@@ -52,14 +51,14 @@ end
 
 
 def _unless_unavailable(cluster: redis.Redis, database: int, *words: object) -> Any:
-    """Return the reply to a command of format 7, `_TOO_NEW` for the cluster, or `_FORBIDDEN` for the user."""
+    """Return the reply to a command, `_TOO_NEW` for the cluster, or `_FORBIDDEN` for the user."""
     (answer,) = ask(cluster, database, [words], strict=False)
     if not isinstance(answer, Exception):
         return answer
     error = str(answer).lower()
     if "no permissions" in error:
         return _FORBIDDEN
-    if "unknown command" in error or "needs format version" in error:
+    if "needs format version" in error:
         return _TOO_NEW
     raise answer
 
@@ -139,7 +138,7 @@ class Suspension:
 def other_suspension(cluster: redis.Redis) -> str:
     """Describe the suspension of a running or killed import; empty if there is none."""
     other = _holder(cluster)
-    if other in (None, *_UNAVAILABLE):
+    if other in (None, _FORBIDDEN):
         return ""
     return (
         f"expired keys are not removed until the import from {other.decode()} has ended; if that import was killed, "
@@ -183,9 +182,9 @@ def _resume_database(cluster: redis.Redis, database: int, count: Count) -> Itera
 
 
 def _expiring(cluster: redis.Redis, database: int, kind: str, first_ms: int) -> Iterator[list[bytes]]:
-    """Yield the keys of EXPIRYSCAN in batches, or all keys if the cluster cannot tell which expire."""
+    """Yield the keys of EXPIRYSCAN in batches, or all keys if the user may not run that command."""
     answer = _unless_unavailable(cluster, database, "EXPIRYSCAN", 0, kind, first_ms)
-    if answer in _UNAVAILABLE:
+    if answer is _FORBIDDEN:
         yield from scan(cluster, database)
         return
     while True:

@@ -22,8 +22,6 @@ Indexes = dict[tuple[int, bytes], SearchIndex]
 _MAX_DATABASES: Final = 1 << 14
 _DATABASES_AT_ONCE: Final = 32
 _PAUSE_SECONDS: Final = 0.1
-_WITHOUT_SYNONYMS: Final = ("unknown command", "needs format version")
-"""Parts of the errors for FT.SYNDUMP from valkey-search, release 0.4.0, and a cluster that is not finalized."""
 
 
 def has_search(client: redis.Redis) -> bool:
@@ -60,7 +58,7 @@ def _with_synonyms(client: redis.Redis, index: SearchIndex) -> SearchIndex:
         return index.with_synonyms(pairs_in(reply))
     if isinstance(reply, redis.exceptions.ClusterDownError):
         raise reply
-    if any(text in str(reply) for text in _WITHOUT_SYNONYMS):
+    if "unknown command" in str(reply):  # valkey-search has no synonyms
         return index
     return replace(index, synonyms_problem=str(reply))
 

@@ -280,7 +280,7 @@ class RdbReader:
 def _payload(kind: int, value: bytes, version: int) -> bytes:
     """Return a value as a payload of DUMP.
 
-    Nodes of older releases accept only the types and versions that Redis and Valkey have in common.
+    A type that Redis and Valkey have in common gets a version that both accept.
     """
     return rdb.dump_payload(kind, [value], version if kind >= rdb_values.FIRST_OF_DIALECTS else rdb.COMMON_VERSION)
 

@@ -29,8 +29,7 @@ _LIMIT: Final = "--raftMaxEntryBytes"
 _EXISTS: Final = "BUSYKEY Target key name already exists."
 _DRAFT_MS: Final = 3_600_000
 """The draft of a run that was killed expires after this time."""
-_TOO_NEW: Final = ("DUMP payload version", "wrong number of arguments for 'xrestore'")
-_OF_ONE_KEY: Final = (_LIMIT, "already exists", "Bad data format", "needs format version", *_TOO_NEW)
+_OF_ONE_KEY: Final = (_LIMIT, "already exists", "Bad data format", "DUMP payload version")
 """Parts of the cluster's errors after which other keys can still be written, unlike after a full disk."""
 
 
@@ -223,6 +222,4 @@ def _advised(cause: object) -> str:
     text = str(cause)
     if _LIMIT in text:  # the cluster advises to split the request, which is done already
         return text.partition("; split it")[0]
-    if text.startswith(_TOO_NEW):
-        return f"{text}; if a node runs an older release, upgrade the cluster first"
     return f"{text.rstrip('.')}; --replace would replace it" if "already exists" in text else text

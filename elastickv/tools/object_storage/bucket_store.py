@@ -18,7 +18,6 @@ from elastickv.tools.archives.store import Displaced
 from elastickv.tools.object_storage import bucket_check, encryption
 from elastickv.tools.object_storage.bucket_timeline import (
     CLUSTERS,
-    FIRST_FORMAT,
     BucketTimeline,
     Head,
     read_head,
@@ -103,7 +102,7 @@ class BucketStore:
     def protect(self) -> str:
         return self._renewals.renew(self._open())
 
-    def lock(self, cluster_id: str, format_version: int = 0, *, in_use: bool = False) -> BucketWriter | None:
+    def lock(self, cluster_id: str, *, in_use: bool = False) -> BucketWriter | None:
         if in_use:
             self._seen = "", 0.0
             return None
@@ -118,8 +117,7 @@ class BucketStore:
             self._opened = None
             return None
         try:
-            wanted = Since.QUIET_ARCHIVES if format_version >= Since.QUIET_ARCHIVES else FIRST_FORMAT
-            own = Head(self._name, head.statuses, max(head.format_version, wanted))
+            own = Head(self._name, head.statuses, max(head.format_version, Since.QUIET_ARCHIVES))
             writer = BucketWriter(bucket, cluster_id, own, version)
         except Displaced:
             return None

@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, BinaryIO, Final, Literal
 
 import orjson
 
+from elastickv.formats import Since
 from elastickv.storage.codec import Corruption, load_object
 from elastickv.tools.archives.archive import BACKUP, InColdStorage, Status, Timeline
 from elastickv.tools.object_storage.encryption import EncryptedObjects
@@ -36,8 +37,6 @@ if TYPE_CHECKING:
 
 CLUSTERS: Final = "clusters/"
 PART_BYTES: Final = 8 << 20
-FIRST_FORMAT: Final = 3
-"""The first format with archives in buckets."""
 UNKNOWN_WRITER: Final = "unknown"
 """The writer of a head that cannot be decrypted."""
 
@@ -47,8 +46,8 @@ class Head:
     writer: str = ""
     """The name of the process that has the lock; empty if no process has it."""
     statuses: dict[int, Status] = field(default_factory=dict)
-    format_version: int = FIRST_FORMAT
-    """The version only rises after `finalize`, because earlier releases refuse a higher version."""
+    format_version: int = Since.QUIET_ARCHIVES
+    """The oldest format whose archivers can continue these timelines. They refuse a higher version."""
 
     def encode(self) -> bytes:
         record = {"version": self.format_version, "writer": self.writer, "timelines": self.statuses}

@@ -5,7 +5,7 @@ A process that has lost the lock may not know this yet, and its requests may arr
 is only created if there is none. What else it writes or deletes is right for every process.
 
 The lock only avoids wasted work. Its owner shows that it is alive by its reports to the cluster, which cost nothing. If
-they fail, and before format 4, it replaces `head` every few seconds instead.
+they fail, it replaces `head` every few seconds instead.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ _KEY_SECONDS: Final = 600.0
 _IDLE_SECONDS: Final = 60.0
 """The pause between two writes for an idle cluster. `status` and the alerts warn at twice this age."""
 _STATUS_SECONDS: Final = 3600.0
-"""From format 4 on, the status is rarely written, because the last entry also tells how far a timeline reaches."""
+"""The status is rarely written, because the last entry also tells how far a timeline reaches."""
 _BEGINNING_BYTES: Final = 4096
 _MERGE_COUNT: Final = 256
 _SMALL_BYTES: Final = 1 << 20
@@ -67,7 +67,8 @@ may take longer, has no such parts yet."""
 class BucketWriter(Writer):
     timeline: BucketTimeline
     save_seconds = 1.0
-    note_seconds = 5.0
+    idle_seconds = _IDLE_SECONDS
+    note_seconds = check_seconds = _STATUS_SECONDS
 
     def __init__(self, bucket: EncryptedObjects, cluster_id: str, head: Head, version: str) -> None:
         """Take the lock by replacing this version of the head. Raises Displaced."""
@@ -75,9 +76,6 @@ class BucketWriter(Writer):
         self._head, self._version = head, version
         self._changing = threading.RLock()
         self._renewed_at = self._confirmed_at = self._appended_at = self._key_seen_at = time.monotonic()
-        self._is_quiet = head.format_version >= Since.QUIET_ARCHIVES
-        if self._is_quiet:
-            self.idle_seconds, self.note_seconds, self.check_seconds = _IDLE_SECONDS, _STATUS_SECONDS, _STATUS_SECONDS
         self._closed = threading.Event()
         self._why_displaced = f"another process has taken over the archive of cluster {cluster_id}"
         self._pruning: tuple[float, float] | None = None
@@ -137,8 +135,7 @@ class BucketWriter(Writer):
         self._set_status(self.timeline.number, status)
 
     def reported(self) -> None:
-        if self._is_quiet:
-            self._renewed_at = time.monotonic()
+        self._renewed_at = time.monotonic()
 
     def draft(self) -> _Draft:
         return _Draft(self._bucket, self.timeline.folder, self._closed)
@@ -241,11 +238,10 @@ class BucketWriter(Writer):
             if self._closed.is_set():
                 return
             if len(group) > 1 and (content := _joined(timeline, group, last)):
-                folder = "merged" if self._is_quiet else "entries"
-                self._bucket.put(f"{timeline.folder}{folder}/{group[0].after:016}-{last:016}", content)
+                self._bucket.put(f"{timeline.folder}merged/{group[0].after:016}-{last:016}", content)
                 for file in group:
                     file.unlink()
-            elif self._is_quiet:
+            else:
                 for file, end in zip(group, [*(later.after for later in group[1:]), last], strict=True):
                     name = file.listed.name.rpartition("/")[2]
                     self._bucket.put(f"{timeline.folder}merged/{file.after:016}-{file.last or end:016}={name}", b"")

@@ -16,7 +16,6 @@ from typing import IO, Any, Final
 
 import redis
 
-from elastickv.formats import Since, needs_finalize
 from elastickv.redis_api.codecs import glob, rdb
 from elastickv.redis_api.search.rows.writing import DRAFT_MARK
 from elastickv.redis_api.values import rdb_saving
@@ -46,8 +45,6 @@ log entry.
 """
 _DRAFT_MS: Final = 3_600_000
 """The draft of a run that was killed expires after this time."""
-_TOO_NEW: Final = ("unknown command", "needs format version")
-"""Parts of the errors from a leader of an earlier release, and from a cluster that is not finalized."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -219,30 +216,23 @@ class _Target:
         try:
             for _ in self._writer.write([key._replace(name=draft, expires_ms=0)]):
                 self._report.show_progress(self._place)
-            outcome = success if self._add_details(key, draft, details) else Outcome.INCOMPLETE
+            self._add_details(key, draft, details)
             deadline = ("PEXPIREAT", draft, key.expires_ms) if key.expires_ms else ("PERSIST", draft)
             rename = ("RENAME" if self._replace else "RENAMENX", draft, key.name)
             _, renamed = self._ask([("MULTI",), deadline, rename, ("EXEC",)])[-1]
             if isinstance(renamed, Exception):
                 raise not_written(key, renamed) from renamed
-            return outcome if renamed else Outcome.KEPT
+            return success if renamed else Outcome.KEPT
         finally:
             retry_request(partial(self._ask, [("UNLINK", draft)]))
 
-    def _add_details(self, key: LargeKey, draft: bytes, details: Iterator[list[bytes]]) -> bool:
-        """Apply the commands in `details` to the draft. Return False if the cluster is too old for one of them."""
+    def _add_details(self, key: LargeKey, draft: bytes, details: Iterator[list[bytes]]) -> None:
+        """Apply the commands in `details` to the draft."""
         while batch := [(name, draft, *words) for name, *words in islice(details, KEYS_AT_ONCE)]:
             for answer in self._ask([*batch, ("PEXPIRE", draft, _DRAFT_MS)], strict=False):
                 if isinstance(answer, Exception):
-                    if any(text in str(answer) for text in _TOO_NEW):
-                        what = "writing its idempotent IDs, the times of consumers or the order of deliveries"
-                        lack = f"{self._key_text(key.name)} lacks details, so XADD IDMP may add a message twice"
-                        remedy = f"{needs_finalize(what, Since.STREAM_DETAILS)}; then undo it with --replace"
-                        self._report.losses.note("stream-details", f"{lack}; {remedy}")
-                        return False
                     raise not_written(key, answer) from answer
             self._report.show_progress(self._place)
-        return True
 
     def delete_others(self, db: Database | None, pattern: bytes) -> None:
         """Delete the selected keys that did not exist then, or that would have expired by now."""

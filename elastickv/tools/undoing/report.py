@@ -20,7 +20,6 @@ class Outcome(Enum):
 
     RESTORED = ("restored", "would be restored")
     REPLACED = ("replaced by their old values", "would be replaced by their old values")
-    INCOMPLETE = ("restored without some details", "would be restored without some details")
     DELETED = ("deleted", "would be deleted")
     KEPT = ("left as they are, because they exist", "would be left as they are, because they exist")
     EXPIRED = ("not restored, because they have expired", "would not be restored, because they have expired")
@@ -42,7 +41,7 @@ class Report:
         """Count a key of a database, or an item of a table."""
         self.counts[outcome] += 1
         self._places[place][outcome] += 1
-        self.changes |= outcome in (Outcome.RESTORED, Outcome.REPLACED, Outcome.INCOMPLETE, Outcome.DELETED)
+        self.changes |= outcome in (Outcome.RESTORED, Outcome.REPLACED, Outcome.DELETED)
         if len(names := self._names[place, outcome]) < _NAMES_SHOWN:
             text = name()
             names.append(text if len(text) <= _LONGEST_NAME else f"{text[:_LONGEST_NAME]}…")

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from elastickv.clock import Clock
+from elastickv.formats import SUPPORTED
 from elastickv.kv.hybrid_clock import HybridClock
 from elastickv.kv.views.batch import Batch
 from elastickv.kv.views.view import View
@@ -36,6 +37,7 @@ class FakeView(View):
     def __init__(self, clock: Clock | None = None) -> None:
         self.clock = clock or ManualClock()
         super().__init__(DictEngine(), HybridClock(self.clock))
+        self.format_version = SUPPORTED.newest
         self.now_ms = self.clock.wall_ms()
 
     def run(self, body: Callable[[View], T]) -> T:
