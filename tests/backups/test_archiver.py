@@ -46,7 +46,7 @@ def test_tls_is_named_when_no_node_can_be_reached(tmp_path: Path, caplog: pytest
 )
 def test_the_secret_of_another_cluster(secret: str, reason: str, tmp_path: Path) -> None:
     def entries(request: bytes, context: grpc.ServicerContext) -> Iterator[bytes]:
-        context.set_trailing_metadata((("fault", "PERMISSION_DENIED"),))
+        context.set_trailing_metadata((("fault", "PERMISSION_DENIED"), ("elastickv-code", "secret_needed")))
         context.abort(grpc.StatusCode.PERMISSION_DENIED, "Entries is refused to strangers: send the metadata")
 
     methods = {"Entries": grpc.unary_stream_rpc_method_handler(entries)}

@@ -174,7 +174,7 @@ async def test_a_follower_without_its_state_restarts_votes_and_gets_the_snapshot
 async def test_a_follower_keeps_its_state_if_the_snapshot_has_format_1(
     three: GroupCluster, disks: dict[str, SmallDisk]
 ) -> None:
-    three.formats["n1"] = FormatRange(1, 1)
+    three.formats = dict.fromkeys(three.members, FormatRange(1, 1))
     leader = await n3_needs_a_snapshot(three)
     disks["n3"].fill(leave_bytes=3 * MIB)
     await three.start("n3")

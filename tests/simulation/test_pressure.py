@@ -129,14 +129,14 @@ FIRST_SEEDS = {
     scripts_may_add_data_until_the_disk_has_nothing_left: 12,
     no_field_expires_beside_an_index_while_the_reserve_is_low: 1292,
     history_is_never_given_up: 202,
-    background_work_takes_the_room_of_clients: 382,
+    background_work_takes_the_room_of_clients: 29,
     eviction_counts_only_the_header_of_a_split_value: 357,
 }
 """These seeds have found the faults and are tried first, which saves time."""
 NEEDED_FEATURES = {
     no_field_expires_beside_an_index_while_the_reserve_is_low: "field_ttls indexes small_disk other_program",
     history_is_never_given_up: "history small_disk",
-    background_work_takes_the_room_of_clients: "upgrade indexes policy",
+    background_work_takes_the_room_of_clients: "indexes policy",
     eviction_counts_only_the_header_of_a_split_value: "large_values evicts",
 }
 """If the first seed misses, only those with these features are tried."""
