@@ -30,7 +30,6 @@ from typing import Final, cast
 
 from google.protobuf.message import Message
 
-from elastickv import legacy_messages
 from elastickv.errors import Fault, KvError
 from elastickv.grpc_api.calls import OPEN_ENDED_KEY, Callers, Methods, Rpc, has_metadata, is_forwarded, time_limit
 from elastickv.grpc_api.errors import Context, Relayed, describe
@@ -45,6 +44,7 @@ from elastickv.long_work import NO_DEADLINE_SECONDS
 from elastickv.metadata import archives, backups
 from elastickv.observability.status import BACKUP_TASKS, ClusterStatus, MemberStatus
 from elastickv.pb import raftadmin_pb2 as pb
+from elastickv.problems import Code
 
 log = logging.getLogger(__name__)
 
@@ -185,9 +185,7 @@ class RaftAdmin:
         with suppress(KvError, Relayed):  # the result also expires by itself
             await self._forwarder.send(_FORGET, future, leader, self._limits.request_timeout)
         if response.error:
-            raise KvError(
-                Fault.CONFLICT, response.error, code=legacy_messages.error_code(response.code, response.error)
-            )
+            raise KvError(Fault.CONFLICT, response.error, code=Code(response.code or Code.FAILED))
         return response.index
 
     async def _result_at(self, leader: Leader, future: pb.Future, timeout: float) -> pb.AwaitResponse:

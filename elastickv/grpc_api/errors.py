@@ -14,8 +14,8 @@ from typing import Any, Final, NoReturn
 import grpc
 import grpc.aio
 
-from elastickv import legacy_messages
 from elastickv.errors import Fault, KvError
+from elastickv.problems import Code
 
 Context = grpc.aio.ServicerContext[Any, Any]
 
@@ -85,11 +85,10 @@ def fault_of(error: grpc.aio.AioRpcError) -> KvError | None:
         fault = Fault[metadata[FAULT_KEY]]
     except KeyError:
         return None
-    message = error.details() or ""
     return KvError(
         fault,
-        message,
-        code=legacy_messages.error_code(metadata.get(CODE_KEY, ""), message),
+        error.details() or "",
+        code=Code(metadata.get(CODE_KEY) or Code.FAILED),
         leader_id=metadata.get(LEADER_ID_KEY, ""),
         leader_address=metadata.get(LEADER_ADDRESS_KEY, ""),
     )

@@ -31,7 +31,7 @@ WRITERS = {
     "runtime/repair/stragglers.py": ("check",),
 }
 """The functions that write the texts of `status` and `doctor`. Add those that report a new kind of problem."""
-QUOTING = ("elastickv/admin/catalog.py", "elastickv/legacy_messages.py")
+QUOTING = ("elastickv/admin/catalog.py",)
 """These only quote messages, so they do not show that a message exists."""
 HOLE = re.compile(r"…|\bn[12]\b")
 

@@ -371,4 +371,4 @@ async def test_the_lines_of_a_password_file_are_tried(password: str, node: Redis
     await asyncio.to_thread(protect)
     (tmp_path / "file").write_text("# Redis\r\n#old\r\nnew \r\n", "utf-16")
     assert await run(node, export_, str(tmp_path / "dump.rdb")) == 1
-    assert await run(node, export_, str(tmp_path / "dump.rdb"), f"--redisPassFile={tmp_path / 'file'}") == 0
+    assert await run(node, export_, str(tmp_path / "dump.rdb"), f"--redisRequirePassFile={tmp_path / 'file'}") == 0

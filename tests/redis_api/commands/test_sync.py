@@ -15,7 +15,6 @@ import pytest
 import redis
 
 from elastickv.errors import Fault, KvError
-from elastickv.redis_api.codecs.errors import RedisError
 from elastickv.redis_api.commands import sync
 from elastickv.redis_api.values import rdb_saving
 from elastickv.tools.export import export_
@@ -312,18 +311,6 @@ async def test_export_keeps_the_former_file_if_the_download_is_ended(
     assert await export(node, tmp_path / "dump.rdb") == 1
     assert "the node has ended the download" in capsys.readouterr().err
     assert (tmp_path / "dump.rdb").read_text() == "former"
-
-
-async def test_export_reads_an_older_node_key_by_key(
-    node: RedisNode, client: DirectClient, tmp_path: Path, capsys: Any
-) -> None:
-    client.run("SET", "key", "value")
-    refusal = RedisError(b"ERR replication is managed by Raft; members are changed with RaftAdmin")
-    node.server.router.find([b"replconf"]).handler = mock.Mock(side_effect=refusal)
-    assert await export(node, tmp_path / "dump.rdb") == 1, "it does not tell whether it has tables"
-    assert await export(node, tmp_path / "dump.rdb", "--acceptLoss", "tables,grpc-keys") == 0
-    assert "the node runs an older release" in capsys.readouterr().err
-    assert b"value" in (tmp_path / "dump.rdb").read_bytes()
 
 
 @pytest.mark.parametrize("elements", [600, 4000])
