@@ -101,7 +101,6 @@ class Code(StrEnum):
     LINK_FAULT = auto()
     UPGRADE_READY = auto()
     UPGRADE_BLOCKED = auto()
-    OLD_LEADER_UNREACHABLE = auto()
     ARCHIVE_BEHIND = auto()
     ARCHIVE_UNPROTECTED = auto()
     BACKUP_FAILED = auto()

@@ -665,11 +665,6 @@ _WARNINGS: Final = {
         "Only some nodes are known to support a newer format version.",
         more="Finish the [upgrade](upgrades.md), as the message says.",
     ),
-    Code.OLD_LEADER_UNREACHABLE: Entry(
-        "`Redis messages do not reach the leader n1, whose older release needs its Redis listener at …`",
-        "During an upgrade, Pub/Sub subscribers miss messages, because the leader's Redis port cannot be reached.",
-        more="Open that port, or finish the [upgrade](upgrades.md).",
-    ),
     Code.ARCHIVE_UNPROTECTED: Entry(
         "`Object Lock does not protect the archive: …`",
         "The bucket has Object Lock, but objects that a recovery needs can be deleted, now or when their locks end.",

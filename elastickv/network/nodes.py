@@ -66,9 +66,6 @@ class Network(Protocol):
         The protocol is paused while written bytes wait for the network. It cannot pause reading. If the member does
         not listen, the channel ends."""
 
-    def is_older(self, node_id: str) -> bool:
-        """Whether the member was last seen with a release that has no channels."""
-
     def hears(self, node_id: str) -> bool:
         """Whether a link for channels works."""
 

@@ -29,7 +29,6 @@ from dataclasses import dataclass
 from typing import Final, Protocol
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import Since
 from elastickv.kv.clients.outages import LATE_SECONDS
 from elastickv.kv.ports import Leader, Store
 from elastickv.kv.replication.forwarding import FIRST_PAUSE, MAX_PAUSE
@@ -44,8 +43,8 @@ from elastickv.transport.packets import STREAM_ERRORS, PacketStream
 
 log = logging.getLogger(__name__)
 
-Dial = Callable[[str, str], Awaitable[PacketStream]]
-"""Opens a stream to the relay of the member with this ID and address. Raises one of STREAM_ERRORS."""
+Dial = Callable[[str], Awaitable[PacketStream]]
+"""Opens a stream to the relay of the member with this ID. Raises one of STREAM_ERRORS."""
 
 TICK_SECONDS: Final = 0.05
 DOUBT_TICK_SECONDS: Final = 0.005
@@ -147,7 +146,6 @@ class RelayClient:
         self.repeated = 0
         self.unknown = dict.fromkeys(UNKNOWN, 0)
         self._store = store
-        self._view = store.view
         self._outages = store.outages
         self._dial = dial
         self._origin = origin
@@ -182,11 +180,6 @@ class RelayClient:
         store.budget.sources.append(self._arriving)
         store.hooks.on_receipts.append(self._applied)
         store.hooks.on_serving.append(self.check_soon)
-
-    @property
-    def usable(self) -> bool:
-        """Whether the format of the cluster has the relay."""
-        return self._view.format_version >= Since.RELAY
 
     @property
     def is_leader(self) -> bool:
@@ -531,7 +524,7 @@ class RelayClient:
             await asyncio.sleep(backoff.next_pause())
 
     async def _open(self, leader: Leader) -> None:
-        stream = await self._dial(leader.id, leader.address)
+        stream = await self._dial(leader.id)
         link = Link(stream, int, self._deadline_ms)
         try:
             await stream.write(pb.Opening(origin=self._origin).SerializeToString())

@@ -141,7 +141,7 @@ class TcpTransport:
         await running.sender.close()
         await running.receiver.close()
 
-    async def open_relay(self, node_id: NodeId, address: str) -> PacketStream:
+    async def open_relay(self, node_id: NodeId) -> PacketStream:
         """Open a stream to a member for the requests of clients. Raises one of STREAM_ERRORS."""
         if self._running is None:
             raise ConnectionAbortedError("this node is not running")
@@ -156,9 +156,6 @@ class TcpTransport:
 
     def open(self, node_id: str, service: str, protocol: asyncio.Protocol) -> None:
         self._channels.open(node_id, service, protocol)
-
-    def is_older(self, node_id: str) -> bool:
-        return False
 
     def hears(self, node_id: str) -> bool:
         return self._running is not None and self._running.links.hears(node_id)

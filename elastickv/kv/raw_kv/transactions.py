@@ -30,7 +30,6 @@ from typing import TYPE_CHECKING, Final
 from xxhash import xxh3_64_digest, xxh3_64_intdigest
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import Since, needs_finalize
 from elastickv.kv.background.steps import Step, each
 from elastickv.kv.hybrid_clock import earliest
 from elastickv.kv.keyspace import META, TRANSACTION, prefix_end, read_u64, u32, u64
@@ -47,8 +46,6 @@ LOCK: Final = TRANSACTION + b"l"
 REFUSED: Final = TRANSACTION + b"r"
 HORIZON: Final = META + b"transactions.horizon"
 
-
-NEEDS_FORMAT: Final = needs_finalize("a transaction", Since.GRPC_TRANSACTIONS)
 
 MAX_KEYS: Final = 1024
 """A transaction is committed in one step, for which other requests wait."""

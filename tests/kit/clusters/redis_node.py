@@ -67,7 +67,7 @@ class RedisNode:
         )
         self.server.housekeeping.idle_seconds = 3600  # tests decide when keys expire
 
-    async def _dial(self, node_id, *_):
+    async def _dial(self, node_id):
         stream = PacketStream(TransportSettings())
         self.relay_network.open(node_id, "relay", stream)
         stream.send(self.network.id.encode())

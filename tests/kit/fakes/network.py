@@ -37,7 +37,6 @@ class FakeNetwork:
     def __init__(self, node_id="n1"):
         self.id = node_id
         self.links = {}
-        self.older = set()
         self.missed = []
         self.link_faults = []
         self._pipes = {}
@@ -46,9 +45,6 @@ class FakeNetwork:
         self.open = self._channels.open
         self.listen = self._channels.services.__setitem__
         self.watch = self._watchers.append
-
-    def is_older(self, node_id):
-        return node_id in self.older
 
     def hears(self, node_id):
         return node_id in self.links and not self.links[node_id].silent

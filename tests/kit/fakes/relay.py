@@ -14,11 +14,11 @@ def lone_relay(store, request_timeout=1.0):
 
 
 def dialer(own_id, port_of):
-    """Return a `Dial` for loopback. `port_of` gets the ID and the address of a member, and returns 0 if it has none."""
+    """Return a `Dial` for loopback. `port_of` gets the ID of a member, and returns 0 if it has none."""
 
-    async def dial(node_id, address):
-        if not (port := port_of(node_id, address)):
-            raise ConnectionRefusedError(address)
+    async def dial(node_id):
+        if not (port := port_of(node_id)):
+            raise ConnectionRefusedError(node_id)
         loop = asyncio.get_running_loop()
         _, stream = await loop.create_connection(lambda: PacketStream(TransportSettings()), "127.0.0.1", port)
         stream.send(own_id.encode())

@@ -157,7 +157,7 @@ class SimTransport(InMemoryTransport):
         self._loop = node.loop
         self._has_made_room = False
 
-    async def open_relay(self, node_id: NodeId, address: str) -> None:
+    async def open_relay(self, node_id: NodeId) -> None:
         raise ConnectionRefusedError(node_id)
 
     def open(self, node_id: NodeId, service: str, protocol: object) -> None:
@@ -168,9 +168,6 @@ class SimTransport(InMemoryTransport):
 
     def watch(self, changed: object) -> None:
         """No channel ever becomes possible."""
-
-    def is_older(self, node_id: NodeId) -> bool:
-        return False
 
     def hears(self, node_id: NodeId) -> bool:
         return self.connected(node_id)
