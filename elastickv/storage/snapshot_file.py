@@ -19,7 +19,7 @@ import orjson
 import xxhash
 
 from elastickv.files import sync_path
-from elastickv.formats import Since
+from elastickv.formats import FileSince
 from elastickv.long_work import Work
 from elastickv.raft.types import SnapshotMeta
 from elastickv.storage.codec import (
@@ -82,7 +82,7 @@ def encode_manifest(snapshot: Snapshot) -> bytes:
         "files": [{"name": part.name, "size": part.size, "xxh3_128": part.checksum} for part in snapshot.parts],
     }
     if snapshot.name:
-        record |= {"version": Since.ONE_PASS_SNAPSHOTS, "name": snapshot.name}
+        record |= {"version": FileSince.ONE_PASS_SNAPSHOTS, "name": snapshot.name}
     record["manifest_xxh3_128"] = _sum_of_record(record)
     return orjson.dumps(record, option=orjson.OPT_INDENT_2) + b"\n"
 

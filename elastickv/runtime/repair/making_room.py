@@ -15,7 +15,7 @@ import threading
 from dataclasses import replace
 
 from elastickv.errors import KvError
-from elastickv.formats import Since
+from elastickv.formats import FileSince
 from elastickv.kv.keyspace import AFTER_META, META
 from elastickv.marks import reached
 from elastickv.process.tasks import on_thread
@@ -100,7 +100,7 @@ class MakingRoom:
             return "it keeps its damaged state until it has an intact one"
         if not self._would_be_enough(lacking_bytes):
             return "deleting its old state would not be enough"
-        if meta.conf_state.format_version < Since.SNAPSHOT_WITHOUT_ROOM:
+        if meta.conf_state.format_version < FileSince.SNAPSHOT_WITHOUT_ROOM:
             return "it cannot delete its old state for a snapshot of format 1"
         if (offer.sender, offer.term) != (node.leader, node.term) or node.diverged:
             return "it deletes its old state only for its leader"

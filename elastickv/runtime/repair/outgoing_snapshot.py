@@ -15,7 +15,7 @@ from typing import Final
 import xxhash
 
 from elastickv.errors import Fault, KvError
-from elastickv.formats import Since
+from elastickv.formats import FileSince
 from elastickv.long_work import Kind, Work
 from elastickv.marks import reached
 from elastickv.raft.types import SnapshotMeta
@@ -49,7 +49,9 @@ class OutgoingSnapshot:
         self._records = engine.fixed_state()  # also checks the list of databases
         self._copy = engine.copy()
         can_be_checked = self._copy.is_in_file_order and not engine.lacks_checksums
-        self._name = name if can_be_checked and applied.conf_state.format_version >= Since.ONE_PASS_SNAPSHOTS else ""
+        self._name = (
+            name if can_be_checked and applied.conf_state.format_version >= FileSince.ONE_PASS_SNAPSHOTS else ""
+        )
         if self._copy.is_in_file_order:
             self._records.close()
         self._lock = threading.Lock()

@@ -24,7 +24,7 @@ from pathlib import Path
 import lmdb
 
 from elastickv.errors import NotServing
-from elastickv.formats import Since
+from elastickv.formats import FileSince
 from elastickv.storage.checksums import ALL_KEYS, NO_KEYS
 from elastickv.storage.codec import CannotDecompress, Corruption, NewerFormat, decode_applied, encode_applied
 from elastickv.storage.compression.catalog import Catalog, read_dictionaries
@@ -255,7 +255,7 @@ class LmdbEngine:
             read_ahead = partial(self._environment.read_ahead, transaction, DATA)
             counted_bound = census.bound if census else b""
             erasure = Erasure(transaction, data, bound, read_ahead, batch.erasing, counted_bound, packing)
-            may_note = deleted.count > 0 or (version >= Since.DELETED_RANGES and bound != NO_KEYS)
+            may_note = deleted.count > 0 or (version >= FileSince.DELETED_RANGES and bound != NO_KEYS)
             unnoted: list[Range] = []
             if batch.erasing is None:
                 erasure.erase(batch.ranges)
@@ -265,7 +265,7 @@ class LmdbEngine:
                 self._turns.note_step(erasure.stopped_in, len(ranges), len(left))
                 deleted, unnoted = (DeletedRanges(left), []) if may_note else (deleted, left)
             records_before = transaction.stat(data)["entries"]
-            if version >= Since.CHECKSUMS and (batch.adds_checksums or not records_before):
+            if version >= FileSince.CHECKSUMS and (batch.adds_checksums or not records_before):
                 bound = _add_checksums(transaction, data, bound)
             packing.learning = self._learning_for(bound)
             generation, proven_in, missing = self._proofs
@@ -291,7 +291,7 @@ class LmdbEngine:
 
     def _learning_for(self, bound: bytes) -> Learning | None:
         """While some records lack a checksum, none is compressed, because any value could pass for a compressed one."""
-        return self._learning if self._format_version >= Since.COMPRESSION and bound == ALL_KEYS else None
+        return self._learning if self._format_version >= FileSince.COMPRESSION and bound == ALL_KEYS else None
 
     def _write_mark(self, transaction: WriteTransaction, mark: Mark, packing: Packing) -> None:
         database = self._environment.handle(MARK)

@@ -25,7 +25,7 @@ from typing import BinaryIO, Final, cast
 import xxhash
 import zstandard
 
-from elastickv.formats import Since
+from elastickv.formats import FileSince
 from elastickv.storage.backup_file import BackupReader, Header, encode_header
 from elastickv.storage.codec import Corruption
 from elastickv.storage.log.archive_format import decode_entries, records_in
@@ -41,7 +41,7 @@ _BLOCK_BYTES: Final = 1 << 20
 
 def is_allowed_after(backup: Header | None) -> bool:
     """Return whether a timeline with this backup may have blocks."""
-    return backup is not None and backup.format_version >= Since.COMPRESSED_ARCHIVES
+    return backup is not None and backup.format_version >= FileSince.COMPRESSED_ARCHIVES
 
 
 def is_block(data: bytes) -> bool:

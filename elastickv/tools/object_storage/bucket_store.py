@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, Final
 
 from elastickv.config import UsageError
-from elastickv.formats import Since
+from elastickv.formats import FileSince
 from elastickv.tools.archives.restore_points import time_text
 from elastickv.tools.archives.store import Displaced
 from elastickv.tools.object_storage import bucket_check, encryption
@@ -117,7 +117,7 @@ class BucketStore:
             self._opened = None
             return None
         try:
-            own = Head(self._name, head.statuses, max(head.format_version, Since.QUIET_ARCHIVES))
+            own = Head(self._name, head.statuses, max(head.format_version, FileSince.QUIET_ARCHIVES))
             writer = BucketWriter(bucket, cluster_id, own, version)
         except Displaced:
             return None

@@ -26,7 +26,7 @@ from typing import TYPE_CHECKING, BinaryIO, Final, Literal
 
 import orjson
 
-from elastickv.formats import Since
+from elastickv.formats import FileSince
 from elastickv.storage.codec import Corruption, load_object
 from elastickv.tools.archives.archive import BACKUP, InColdStorage, Status, Timeline
 from elastickv.tools.object_storage.encryption import EncryptedObjects
@@ -46,7 +46,7 @@ class Head:
     writer: str = ""
     """The name of the process that has the lock; empty if no process has it."""
     statuses: dict[int, Status] = field(default_factory=dict)
-    format_version: int = Since.QUIET_ARCHIVES
+    format_version: int = FileSince.QUIET_ARCHIVES
     """The oldest format whose archivers can continue these timelines. They refuse a higher version."""
 
     def encode(self) -> bytes:

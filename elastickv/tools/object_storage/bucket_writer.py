@@ -23,7 +23,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, BinaryIO, Final, NoReturn, cast
 
 from elastickv.errors import KvError
-from elastickv.formats import Since
+from elastickv.formats import FileSince
 from elastickv.storage.codec import Corruption
 from elastickv.tools.archives.archive import Status
 from elastickv.tools.archives.compression import is_block, stored_records
@@ -115,9 +115,9 @@ class BucketWriter(Writer):
         self._renew()
         self._confirm()
         self._check_key()
-        if is_block(records) and self._head.format_version < Since.COMPRESSED_ARCHIVES:
+        if is_block(records) and self._head.format_version < FileSince.COMPRESSED_ARCHIVES:
             with self._changing:  # or an earlier archiver takes the lock, and fetches all entries before it gives up
-                self._write_head(replace(self._head, format_version=Since.COMPRESSED_ARCHIVES))
+                self._write_head(replace(self._head, format_version=FileSince.COMPRESSED_ARCHIVES))
         name = f"{self.timeline.folder}entries/{after:016}"
         try:
             self._bucket.put(name, records, "")
