@@ -1,6 +1,7 @@
 """A release fixes which commands, types and operations its format version has (`tests.surface.format_versions`)."""
 
 import re
+from dataclasses import replace
 
 import pytest
 
@@ -8,7 +9,10 @@ from elastickv.dynamodb_api.model.errors import ValidationException
 from elastickv.dynamodb_api.model.registry import READ, Call, Registry
 from elastickv.dynamodb_api.model.shapes import Shape
 from elastickv.formats import FORMATS, SUPPORTED
+from elastickv.redis_api.commands import COMMANDS
 from tests.formats import recording
+from tests.kit.clients.direct_client import DirectClient
+from tests.kit.clusters.redis_node import RedisNode
 from tests.kit.fakes.view import FakeView
 from tests.surface import declared, format_versions
 from tests.surface.record import recorded
@@ -58,6 +62,16 @@ def test_a_new_operation_is_refused_until_finalize():
     view.format_version = NEWEST - 1
     with pytest.raises(ValidationException, match=f"Trial needs format version {NEWEST}"):
         operation.body(Call(view, {}))
+
+
+async def test_a_rule_for_a_new_command_is_refused_until_finalize(monkeypatch):
+    async with RedisNode() as node:
+        monkeypatch.setitem(COMMANDS, "get", replace(COMMANDS["get"], format_version=NEWEST))
+        client = DirectClient(node)
+        node.store.view.format_version = NEWEST - 1
+        assert b"this rule needs format version" in (client.send("ACL SETUSER ann +get") or await client.later())
+        node.store.view.format_version = NEWEST
+        assert (client.send("ACL SETUSER ann +get") or await client.later()) == b"+OK\r\n"
 
 
 def test_the_bytes_of_a_released_version_are_not_recorded_again(mark_newest, tmp_path, monkeypatch):

@@ -32,7 +32,7 @@ REMOVALS = [
     ("roles", "roles/elastickv_report/tasks/main.yml", "", "", "elastickv.cluster.elastickv_report"),
     ("roles", "roles/elastickv/tasks/gate.yml", "", "", "elastickv tasks_from gate"),
     ("variables", "roles/elastickv/meta/argument_specs.yml", "elastickv_tls:", "other:", "elastickv_tls"),
-    ("filters", "plugins/filter/elastickv_topology.py", '"elastickv_names"', '"names"', "cluster.elastickv_names("),
+    ("filters", "plugins/filter/elastickv_topology.py", '"elastickv_quorum"', '"quorum"', "cluster.elastickv_quorum"),
     ("modules", "plugins/modules/elastickv_leader.py", '"max_lag": {', '"lag": {', "elastickv_leader max_lag"),
     ("modules", "plugins/modules/elastickv_info.py", "\nquorum:", "\nmajority:", "elastickv_info returns quorum"),
 ]

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import secrets
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
+from elastickv.formats import SUPPORTED, needs_finalize
 from elastickv.redis_api.acl import rules
 from elastickv.redis_api.acl.categories import CATEGORIES, members
 from elastickv.redis_api.acl.permissions import denial
@@ -134,6 +135,10 @@ def _set_user(call: Call) -> Reply:
         raise RedisError(b"ERR Unmatched parenthesis in acl selector starting at '%b'." % error.word) from None
     except RuleError as error:
         raise RedisError(b"ERR Error in ACL SETUSER modifier '%b': %b" % (error.word, error.reason)) from None
+    for rule, version in view.counted(_formats_of(user)) if view.format_version < SUPPORTED.newest else ():
+        if view.format_version < version:
+            reason = needs_finalize("this rule", version).encode()
+            raise RedisError(b"ERR Error in ACL SETUSER modifier '%b': %b" % (rule, reason))
     others = [rule for rule in view.counted(call.argv[3:]) if rule[:1] not in (b">", b"<", b"#", b"!")]
     view.pause()
     users.acting = call.session
@@ -143,6 +148,16 @@ def _set_user(call: Call) -> Reply:
         users.acting = None
     call.session.record("ACL SETUSER", {"name": name, "rules": others, "passwords": len(call.argv) - 3 - len(others)})
     return OK
+
+
+def _formats_of(user: User) -> Iterator[tuple[bytes, int]]:
+    """Yield rules with the format of their command, because a node of the release before would disable the user."""
+    for selector in user.selectors:
+        for rule in selector.rules.values():
+            if command := COMMANDS.named(rule[1:]) or COMMANDS.named(rule[1:].partition(b"|")[0]):
+                yield rule, command.format_version
+            elif rule[1:2] == b"@" and (category := rule[2:].decode("latin-1").lower()) in CATEGORIES:
+                yield rule, min(member.format_version for member in members(category))
 
 
 @manual("""

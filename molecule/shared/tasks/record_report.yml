@@ -18,10 +18,7 @@
       - molecule_noticed.complete
       - molecule_noticed.verdict.verdict == 'linearizable'
       - molecule_noticed.transactions.violations == []
-      # day2 begins with a release that has these faults.
-      - >-
-        (molecule_noticed.transactions.long > 0 and molecule_noticed.transactions.watched > 0)
-        or (molecule_scenario == 'day2' and 'known faults' in molecule_noticed.transactions.unchecked)
+      - molecule_noticed.transactions.long > 0 and molecule_noticed.transactions.watched > 0
       - molecule_noticed.writes.acknowledged > 100
       - molecule_noticed.reads.acknowledged > 100
       - molecule_noticed.marks | map(attribute='kind') | select('in', ['fault', 'repair']) | list == molecule_marks

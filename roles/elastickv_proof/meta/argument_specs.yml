@@ -28,8 +28,7 @@ argument_specs:
         type: bool
         default: true
         description: >-
-          Whether clients also run transactions, to find half transactions and lost updates. They never do if a node runs a release
-          with known faults in transactions.
+          Whether clients also run transactions, to find half transactions and lost updates.
       elastickv_proof_title:
         type: str
         default: Change of the cluster

@@ -18,7 +18,7 @@ from tests.kit.fakes.store import FakeStore
 
 @asynccontextmanager
 async def linked_relay(store: FakeStore, network: FakeNetwork, request_timeout: float) -> AsyncIterator[Relay]:
-    async def dial(node_id: str, *_: str) -> PacketStream:
+    async def dial(node_id: str) -> PacketStream:
         stream = PacketStream(TransportSettings())
         network.open(node_id, "relay", stream)
         stream.send(network.id.encode())
