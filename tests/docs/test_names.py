@@ -52,13 +52,20 @@ def words(pattern, *places):
     return {word for name in names for word in re.findall(pattern, text(name))}
 
 
+def removed(page):
+    """Return the words in the first column of the changelog's tables of removed names, which only it may use."""
+    tables = re.findall(r"\| removed \| use instead \|\n((?:\|.*\n)+)", text(page)) if page == "CHANGELOG.md" else ()
+    cells = [row.split("|")[1] for table in tables for row in table.splitlines()]
+    return {word for cell in cells for word in re.findall(r"\w[\w-]*", cell)}
+
+
 def unknown_flags(page):
     ours = flag_names(*SUBCOMMANDS)
     of_scripts = words(r'add_argument\(\s*"--([\w-]+)"', "tests/", "images/", "release/")
     # Only this program has flags with capital letters.
     named = {name for name in FLAG.findall(text(page)) if not name.islower()}
     named |= {name for span in spans(page) if span.startswith("--") for name in FLAG.findall(span)}
-    return named - ours - of_scripts - OF_OTHER_PROGRAMS
+    return named - ours - of_scripts - OF_OTHER_PROGRAMS - removed(page)
 
 
 @each_page
@@ -105,7 +112,7 @@ def test_wrong_command_lines_are_noticed(line, wrong):
 def test_metrics_and_the_names_of_the_collection_exist(page):
     metrics = {name for metric in METRICS.values() for name in (metric.name, *series(metric))}
     collection = words(r"\belastickv_\w+", "roles/", "playbooks/", "plugins/")
-    assert set(re.findall(r"\belastickv_\w*[a-z0-9]\b", text(page))) - metrics - collection == set()
+    assert set(re.findall(r"\belastickv_\w*[a-z0-9]\b", text(page))) - metrics - collection - removed(page) == set()
 
 
 @each_page
@@ -131,6 +138,7 @@ def test_playbooks_roles_and_modules_exist(page):
         if name.startswith(collection)
         for part in name.split("/")
     }
+    known |= words(r'"(_elastickv_\w+)":', "plugins/filter/")  # internal filters have no page
     assert set(re.findall(r"(?<![\w/])elastickv\.cluster\.(\w+)", text(page))) - known == set()
 
 
@@ -139,7 +147,7 @@ def test_targets_of_make_and_their_variables_exist(page):
     known = set(re.findall(r"^([\w-]+)(?::| \?=)", text("Makefile"), re.MULTILINE))
     commands = [found for line in code(page) for found in re.findall(r"(?:^|^\S+=\S+ )make ([^#;|&]+)", line)]
     named = {word.partition("=")[0] for command in commands for word in re.sub(r'"[^"]*"', "", command).split()}
-    assert named - known == set()
+    assert named - known - removed(page) == set()
 
 
 @each_page
