@@ -268,7 +268,7 @@ def sources(
     named = (request or {}).get("source", "")
     candidates = [source for source in found.sources() if named in ("", source.name, source.cluster_id)]
     unrelated = _unrelated(candidates, former)
-    # Releases before 0.4.0 gave a restored cluster an unrelated ID. A command that names it keeps working.
+    # Releases before 0.4.0 gave a restored cluster an unrelated ID, so the operator must name the cluster.
     confirmed = {origin(cluster) for cluster in names((request or {}).get("cluster_id", ""))} & set(
         map(origin, unrelated)
     )

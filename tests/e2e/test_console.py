@@ -373,7 +373,7 @@ def search(page: Page, text: str) -> None:
 def test_matches_are_marked_and_documents_stay_text(page: Page, cluster: LocalCluster) -> None:
     def refuse_highlights(route: Route) -> None:
         if '"highlight"' in (route.request.post_data or ""):
-            route.fulfill(json=[{"error": "ERR HIGHLIGHT is not supported"}])
+            route.fulfill(json=[{"error": "the value has more than 8 MiB"}])
         else:
             route.continue_()
 

@@ -108,8 +108,8 @@ function definition({name, info, covered, fields}) {
 async function search(database, name, typed, offset, returned, highlights) {
   const send = (...options) => ask(database, "ft.search", name, encoded(typed), "withscores", "return", returned.length, ...returned,
     "limit", offset, PAGE, "timeout", 10000, "dialect", 2, ...options);
-  const withoutHighlights = (error) => {      // release 0.4.0 refuses them, and the markers make a reply larger
-    if (!/HIGHLIGHT|the value has more than/.test(error.message)) throw error;
+  const withoutHighlights = (error) => {      // the markers make a reply larger
+    if (!/the value has more than/.test(error.message)) throw error;
     return send();
   };
   const [total, ...found] = await (highlights ? send("highlight", "tags", MARKER, MARKER).catch(withoutHighlights) : send());
