@@ -124,7 +124,7 @@ def the_term_is_not_synced(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(DiskLog, "persist", persist)
 
 
-@inject(7)
+@inject(2)
 def the_log_is_not_synced(monkeypatch: pytest.MonkeyPatch) -> None:
     class WithoutSync:
         def __getattr__(self, name: str) -> object:
@@ -177,7 +177,7 @@ def the_leader_serves_before_its_no_op_is_applied(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(Group, "_role_changed", role_changed)
 
 
-@inject(2, "lose_disk", "partition", "crash")
+@inject(0, "lose_disk", "partition", "crash")
 def a_member_with_a_new_disk_is_accepted(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Peers._reason_to_refuse
 
@@ -265,7 +265,7 @@ def a_lease_is_used_although_clocks_may_stop(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr(GroupSettings, "raft_config", lambda settings: original(replace(settings, lease_reads=True)))
 
 
-@inject(7, "hanging_sync", reads=0.5)
+@inject(3, "hanging_sync", reads=0.5)
 def a_leader_whose_syncs_hang_stays_the_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(DiskFaults, "_yield_leadership", lambda faults, now: None)
 
@@ -299,7 +299,7 @@ def a_lease_read_does_not_wait_for_the_write_that_it_saw(monkeypatch: pytest.Mon
     monkeypatch.setattr(Executor, "settle", settle)
 
 
-@inject(18)
+@inject(29)
 def a_former_leader_reports_logged_writes_as_not_executed(monkeypatch: pytest.MonkeyPatch) -> None:
     """The next leader may still commit these writes."""
     original = Executor.end
@@ -339,7 +339,7 @@ def conflicting_entries_are_not_removed(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(RaftLog, "find_conflict", find_conflict)
 
 
-@inject(4, "isolate_leader", "repeated_leader_loss", **WRITES)
+@inject(18, "isolate_leader", "repeated_leader_loss", **WRITES)
 def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     original = RaftLog.maybe_append
 
@@ -353,13 +353,13 @@ def the_previous_entry_is_not_compared(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RaftLog, "maybe_append", maybe_append)
 
 
-@inject(3, "isolate_leader", "crash", **WRITES)
+@inject(25, "isolate_leader", "crash", **WRITES)
 def a_voter_does_not_compare_logs(monkeypatch: pytest.MonkeyPatch) -> None:
     """Thesis 3.6.1."""
     monkeypatch.setattr(RaftLog, "is_up_to_date", lambda log, index, term: True)
 
 
-@inject(25, "isolate_leader", "repeated_leader_loss", **WRITES)
+@inject(56, "isolate_leader", "repeated_leader_loss", **WRITES)
 def a_heartbeat_commits_entries_that_may_differ(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.send
 
@@ -394,7 +394,7 @@ def voters_do_not_respect_the_lease(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(voter, "must_ignore", lambda core, message: False)
 
 
-@inject(23, "lease_expiry", **LEASES)
+@inject(28, "lease_expiry", **LEASES)
 def a_voter_ignores_the_lease_after_a_restart(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Core.__init__
 
@@ -430,7 +430,7 @@ def the_lease_begins_when_the_reply_arrives(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(replication, "acknowledge_round", acknowledge_round)
 
 
-@inject(8, "paused_leader", "reset", reads=0.6, keys=1, think_seconds=0.05, fault_seconds=1.5, **FAST)
+@inject(33, "paused_leader", "reset", reads=0.6, keys=1, think_seconds=0.05, fault_seconds=1.5, **FAST)
 def a_read_index_is_given_without_asking_a_majority(monkeypatch: pytest.MonkeyPatch) -> None:
     def add_read(core: Core, requester: NodeId, context: bytes) -> None:
         if core.leader_ready:

@@ -144,7 +144,7 @@ def the_reply_to_a_forwarded_write_overtakes_its_invalidation(monkeypatch):
     monkeypatch.setattr(UnsentReads, "wait_for", lambda self, fence, then: False)
 
 
-@inject(18, "tracking")
+@inject(15, "tracking")
 def with_noloop_the_own_write_ends_the_tracking_of_a_later_read(monkeypatch):
     original = Tracking._invalidate
 

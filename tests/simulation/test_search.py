@@ -26,7 +26,7 @@ from tests.kit.sim.runner import Failure, build, first_violation, run_seed, run_
 from tests.kit.sim.search.clusters import KINDS, FailingSearchCluster, search_cluster
 from tests.kit.sim.search.searches import EXTENDED_SEEDS
 
-QUICK = (2000163, 2000028, 18, 32, 2000003, 23, 2000188, 2000088, 36, 28, 103, 48)
+QUICK = (2000021, 2000163, 45, 2000010, 37, 2000049, 103, 2000143, 157)
 SEEDS = [seed for number in range(400) for seed in (number, EXTENDED_SEEDS[number])]
 OF_PRESSURE = {
     "an index must give memory back",
