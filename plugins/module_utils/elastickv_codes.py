@@ -23,5 +23,6 @@ def read_error(stderr: str) -> tuple[str, str]:
 
 def nodes_of_problems(status: Mapping[str, Any]) -> list[str]:
     """Return, for each problem of a status, the ID of the node that it is about; "" if it is not about one node."""
-    # start.yml also waits for a cluster of an earlier release, whose notices may name no node.
-    return [notice.get("node", "") for notice in status.get("notices", ()) if notice["level"] == "problem"]
+    if "notices" not in status:  # no node runs, or start.yml waits for a cluster of an earlier release
+        return ["" for _ in status["problems"]]
+    return [notice.get("node", "") for notice in status["notices"] if notice["level"] == "problem"]

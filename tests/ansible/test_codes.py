@@ -19,3 +19,9 @@ def test_whether_only_silent_nodes_have_problems(node, expected):
     assert otherwise_healthy({"silent": ["n3"], "notices": []})
     notices = [{"level": "problem", "code": "any", "node": node}, {"level": "warning", "code": "any", "node": "n2"}]
     assert otherwise_healthy({"silent": ["n3"], "notices": notices}) is expected
+
+
+def test_a_cluster_in_which_no_node_runs_is_not_healthy():
+    """Otherwise the first firewall of a new cluster would wait for its nodes."""
+    turns = filters("elastickv_turns")
+    assert not turns.otherwise_healthy(turns.answer([], [{"id": "n1"}])["status"])
