@@ -70,8 +70,15 @@ def not_while_subscribed(name: str) -> RedisError:
     )
 
 
+_OF_JOINING_NODES: Final = (b"ELASTICKV.SESSION", b"ELASTICKV.PEER", b"ELASTICKV.REQUIREPASS", b"ELASTICKV.UNBLOCK")
+"""A new node of 0.7.0 sends these, with a secret, while it replays a log that begins with format 1. After NOTLEADER it
+tries again. It would pass any other error on to its client."""
+
+
 def unknown_command(argv: list[bytes]) -> RedisError:
     """As in Redis, the text has the command and about 128 bytes of its arguments."""
+    if argv[0] in _OF_JOINING_NODES:
+        return RedisError(b"NOTLEADER this node serves no member that uses format 1")
     shown = b""
     for word in argv[1:]:
         if len(shown) >= 128:
