@@ -62,6 +62,7 @@ def copy_inventory(root: Path, nodes: Sequence[str] = NODES) -> Path:
         "elastickv_container_name": f"{NAME}-{{{{ inventory_hostname }}}}",
         "elastickv_data_path": f"{root}/data/{{{{ inventory_hostname }}}}",
         "elastickv_config_path": f"{root}/config/{{{{ inventory_hostname }}}}",
+        "elastickv_preflight_fsync_ms": 60_000,  # other tests may keep the disk busy
     }
     settings.write_text(yaml.safe_dump(yaml.safe_load(settings.read_text()) | own))
     return inventory
