@@ -277,4 +277,7 @@ def test_the_end_of_a_reply(value: bytes) -> None:
 async def test_the_redis_port_has_no_commands_for_nodes(cluster: RedisCluster, name: str, command: str) -> None:
     async with cluster.client(name) as client:
         client.send(f"ELASTICKV.{command}")
-        assert (await client.reader.readline()).startswith(b"-ERR unknown command")
+        reply = await client.reader.readline()
+    # A joining node of 0.7.0 tries again after NOTLEADER, and would show any other error to its clients.
+    assert reply.startswith(b"-ERR unknown command" if command == "QUEUED 1" else b"-NOTLEADER ")
+    assert b"pw" not in reply

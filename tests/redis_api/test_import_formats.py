@@ -340,7 +340,7 @@ async def test_a_file_on_standard_input_is_imported_once(
         assert "already exists; --replace would replace it" in capsys.readouterr().out
 
 
-async def test_a_value_that_is_too_new_for_the_cluster_asks_for_an_upgrade(node: RedisNode) -> None:
+async def test_a_value_that_is_too_new_for_the_cluster_is_named(node: RedisNode) -> None:
     key = Key(0, b"k", rdb.dump_payload(rdb.TYPE_STRING, [b"\x01v"], rdb.VALKEY_VERSION + 1), 0)
-    with pytest.raises(TransferError, match="upgrade the cluster first"):
+    with pytest.raises(TransferError, match='"k" of database 0 cannot be written: DUMP payload version'):
         await with_client(node, lambda client: list(KeyWriter(client, replace=False).write([key])))

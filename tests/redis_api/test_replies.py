@@ -165,10 +165,3 @@ def test_floats_are_read_as_redis_does(text: bytes, redis_reference: RedisRefere
 
 def test_hexadecimal_floats_are_accepted_although_valkey_refuses_them() -> None:
     assert (string_to_float(b"0x10"), string_to_float(b"0x1p3")) == (16, 8)
-
-
-@pytest.mark.parametrize("name", ["SESSION", "PEER", "REQUIREPASS", "UNBLOCK"])
-async def test_a_joining_node_of_0_7_0_is_told_to_try_again_without_its_secret(client, name):
-    reply = client.send(f"ELASTICKV.{name} n4 the-secret") or await client.later()
-    assert reply.startswith(b"-NOTLEADER ")
-    assert b"the-secret" not in reply
